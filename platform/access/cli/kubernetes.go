@@ -99,9 +99,10 @@ func (a *app) kubernetesInitSecrets() *cobra.Command {
 	var secrets kubernetes.Secrets
 	cmd := &cobra.Command{
 		Use: "init-secrets NAMESPACE", Short: "Fill the empty Secrets of a Helm release with random values",
-		Long: `Generate the API tokens, the encryption key and the NATS password of a Helm release in
-a Kubernetes namespace. The Secrets must exist, and existing values are never replaced.
-The chart runs this command in a Job if it is rendered with helm template.`,
+		Long: `Generate the API tokens, the encryption key, the NATS password and the TLS certificate
+of a Helm release in a Kubernetes namespace. The Secrets must exist, and existing values
+are never replaced. The chart runs this command in a Job if it is rendered with helm
+template.`,
 		Example: "  weir kubernetes init-secrets streams --tokens-secret weir-tokens --key-secret weir-key",
 		Args:    names("NAMESPACE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -122,5 +123,8 @@ The chart runs this command in a Job if it is rendered with helm template.`,
 	f.StringVar(&secrets.Tokens, "tokens-secret", "", "name of the Secret for the API tokens")
 	f.StringVar(&secrets.Key, "key-secret", "", "name of the Secret for the encryption key")
 	f.StringVar(&secrets.NATS, "nats-secret", "", "name of the Secret for the NATS password")
+	f.StringVar(&secrets.TLS, "tls-secret", "", "name of the Secret for the TLS certificate, its key and its CA certificate")
+	f.StringSliceVar(&secrets.TLSHosts, "tls-hosts", nil, "comma-separated host names and IP addresses of the certificate")
+	cmd.MarkFlagsRequiredTogether("tls-secret", "tls-hosts")
 	return cmd
 }

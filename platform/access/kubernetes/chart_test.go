@@ -8,7 +8,7 @@ import (
 
 const withNATS = "nats.install=true"
 
-// credentials returns the values of a release's three Secrets.
+// credentials returns the values of a release's Secrets.
 func credentials(t *testing.T, c *Cluster, namespace string) map[string]string {
 	t.Helper()
 	var all struct{ Data map[string]string }
@@ -19,6 +19,15 @@ func credentials(t *testing.T, c *Cluster, namespace string) map[string]string {
 		t.Fatalf("expected 4 token values, the key and 2 NATS values, got %v", all.Data)
 	}
 	return all.Data
+}
+
+func generatedCertificate(t *testing.T, c *Cluster, namespace string) string {
+	t.Helper()
+	var secret struct{ Data map[string]string }
+	if c.Get(t, "/api/v1/namespaces/"+namespace+"/secrets/weir-tls", &secret); len(secret.Data) != 3 {
+		t.Fatalf("expected a certificate, its key and its CA, got %d values", len(secret.Data))
+	}
+	return secret.Data["tls.crt"]
 }
 
 // restricted reports whether a release has network policies, and checks that the namespace mapping agrees.
@@ -45,11 +54,11 @@ func TestANewReleaseKeepsItsSecretsAndRestrictions(t *testing.T) {
 	c := Shared.Shared(t)
 	namespace := c.Namespace(t)
 	c.Helm(t, namespace, "install", "--skip-crds", "--set", withNATS)
-	first := credentials(t, c, namespace)
+	first, certificate := credentials(t, c, namespace), generatedCertificate(t, c, namespace)
 	c.Helm(t, namespace, "uninstall")
 	for _, command := range []string{"install", "upgrade"} {
 		c.Helm(t, namespace, command, "--skip-crds", "--set", withNATS)
-		if !maps.Equal(first, credentials(t, c, namespace)) || !restricted(t, c, namespace) {
+		if !maps.Equal(first, credentials(t, c, namespace)) || certificate != generatedCertificate(t, c, namespace) || !restricted(t, c, namespace) {
 			t.Errorf("helm %s changed the Secrets or removed the restrictions", command)
 		}
 	}
@@ -68,15 +77,15 @@ func applyEarlierSecrets(t *testing.T, c *Cluster, namespace string) map[string]
 	return credentials(t, c, namespace)
 }
 
-func TestAnEarlierReleaseKeepsItsSecretsAndStaysUnrestricted(t *testing.T) {
+func TestAnEarlierReleaseKeepsItsSecretsAndBecomesRestricted(t *testing.T) {
 	t.Parallel()
 	c := Shared.Shared(t)
 	namespace := c.Namespace(t)
 	first := applyEarlierSecrets(t, c, namespace)
 	// The values that were added later are missing, as after --reuse-values.
-	c.Helm(t, namespace, "install", "--skip-crds", "--set", withNATS+",networkPolicy=null,tls.raft=null,nats.syncInterval=null,nats.requireSpread=null,pipelines.namespaces=null")
-	if !maps.Equal(first, credentials(t, c, namespace)) || restricted(t, c, namespace) {
-		t.Error("the chart changed the Secrets or added restrictions")
+	c.Helm(t, namespace, "install", "--skip-crds", "--set", withNATS+",networkPolicy=null,tls.raft=auto,tls.enabled=null,nats.syncInterval=null,nats.requireSpread=null,pipelines.namespaces=null")
+	if !maps.Equal(first, credentials(t, c, namespace)) || generatedCertificate(t, c, namespace) == "" || !restricted(t, c, namespace) {
+		t.Error("the chart changed the Secrets or omitted the restrictions")
 	}
 }
 
@@ -86,6 +95,7 @@ func TestASyncOfTheRenderedChartNeverReplacesSecrets(t *testing.T) {
 	for _, earlier := range []bool{false, true} {
 		namespace := c.Namespace(t)
 		var first map[string]string
+		var certificate string
 		if earlier {
 			first = applyEarlierSecrets(t, c, namespace)
 		}
@@ -93,14 +103,17 @@ func TestASyncOfTheRenderedChartNeverReplacesSecrets(t *testing.T) {
 			c.Apply(t, namespace, c.Helm(t, namespace, "template", "--set", withNATS))
 			job := c.as(t, namespace, "weir-secrets")
 			Until(t, "the Job succeeds", func() bool {
-				_, err := Secrets{namespace, "weir-tokens", "weir-key", "weir-nats"}.Initialize(t.Context(), job)
+				_, err := Secrets{namespace, "weir-tokens", "weir-key", "weir-nats", "weir-tls", []string{"localhost"}}.Initialize(t.Context(), job)
 				return err == nil
 			})
 			now := credentials(t, c, namespace)
 			if first != nil && !maps.Equal(first, now) {
 				t.Fatalf("a sync changed the Secrets from %v to %v", first, now)
 			}
-			first = now
+			if current := generatedCertificate(t, c, namespace); certificate != "" && certificate != current || !restricted(t, c, namespace) {
+				t.Fatal("a sync changed the certificate or omitted the restrictions")
+			}
+			first, certificate = now, generatedCertificate(t, c, namespace)
 		}
 	}
 }
@@ -125,12 +138,22 @@ func TestValuesSelectWhatIsRendered(t *testing.T) {
 	t.Parallel()
 	c := Shared.Shared(t)
 	rendered := c.Helm(t, "streams", "template", "--set",
-		withNATS+",tokensSecret=my-tokens,keySecret=my-key,nats.passwordSecret=my-nats,pipelines.enabled=false,workers.maxReplicas=3,workers.cache=5Gi,workers.storageClass=fast")
+		withNATS+",tls.secret=my-tls,tokensSecret=my-tokens,keySecret=my-key,nats.passwordSecret=my-nats,pipelines.enabled=false,workers.maxReplicas=3,workers.cache=5Gi,workers.storageClass=fast")
 	for text, want := range map[string]bool{
-		"kind: Secret": false, "kind: Job": false, "secretName: my-key": true, "name: my-nats, key: password": true, "name: my-nats, key: login": true,
+		"kind: Secret": false, "kind: Job": false, "secretName: my-key": true, "secretName: my-tls": true, "--plain-http": false, "name: my-nats, key: password": true, "name: my-nats, key: login": true,
 		"--resources=false": true, "kind: ClusterRole": false, "--blob-cache=1024": true, "storageClassName: fast": true, "sizeLimit": false, "--disk-limit": false, "--nats-domain": false,
 		`sync_interval: "always"`: true, "--nats-sync-always": true, "kind: PodDisruptionBudget\nmetadata:\n  name: weir-nats\n": true,
 	} {
+		if strings.Contains(rendered, text) != want {
+			t.Errorf("the rendered chart contains %q: %v, expected %v", text, !want, want)
+		}
+	}
+}
+
+func TestValuesCanDisableTLSAndTheNetworkPolicy(t *testing.T) {
+	t.Parallel()
+	rendered := Shared.Shared(t).Helm(t, "streams", "template", "--set", "tls.enabled=false,networkPolicy.enabled=false")
+	for text, want := range map[string]bool{"--plain-http": true, "--tls": false, "weir-tls": false, "https://": false, "NetworkPolicy": false} {
 		if strings.Contains(rendered, text) != want {
 			t.Errorf("the rendered chart contains %q: %v, expected %v", text, !want, want)
 		}

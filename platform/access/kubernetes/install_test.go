@@ -2,10 +2,12 @@ package kubernetes_test
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
 	"net/http"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -43,7 +45,7 @@ func prepare(t *testing.T) (*node, *tlstest.Authority) {
 }
 
 // runPipeline starts the pods, deploys the resources and checks the pipeline's result.
-func runPipeline(t *testing.T, n *node, ca *tlstest.Authority) {
+func runPipeline(t *testing.T, n *node, caFile string) {
 	n.run(n.pods("apps", "statefulsets"))
 	if nats := n.address(n.firstNATS()); nats != nil { // spares the operator a request that times out
 		Until(t, "NATS has a leader", func() bool {
@@ -68,22 +70,29 @@ func runPipeline(t *testing.T, n *node, ca *tlstest.Authority) {
 		fmt.Fprintf(&records, "{\"k\": \"k%d\"}\n", i%20)
 	}
 	Until(t, "the records are published", func() bool {
-		_, err := n.weir(ca.File, records.String(), "topic", "publish", "events")
+		_, err := n.weir(caFile, records.String(), "topic", "publish", "events")
 		return err == nil
 	})
 	Until(t, "the view has 20 keys", func() bool {
-		out, _ := n.weir(ca.File, "", "sql", "-o", "csv", "-e", "SELECT COUNT(*) FROM totals WHERE n >= 5")
+		out, _ := n.weir(caFile, "", "sql", "-o", "csv", "-e", "SELECT COUNT(*) FROM totals WHERE n >= 5")
 		return strings.Contains(out, "\n20\n")
 	})
-	if out, err := n.weir(ca.File, "", "worker", "logs", "weir-workers-0"); err != nil {
+	if out, err := n.weir(caFile, "", "worker", "logs", "weir-workers-0"); err != nil {
 		t.Errorf("the controller cannot reach a worker: %v: %s", err, out)
 	}
 }
 
+// generatedCA returns a file with the CA certificate that the chart or its Job has generated.
+func generatedCA(t *testing.T, n *node) string {
+	file := filepath.Join(t.TempDir(), "ca.crt")
+	Must(t, os.WriteFile(file, n.secret("weir-tls")["ca.crt"], 0o600))
+	return file
+}
+
 func TestTheInstalledChartRunsAPipelineWithTLS(t *testing.T) {
-	n, ca := prepare(t)
-	n.cluster.Helm(t, n.namespace, "install", "--skip-crds", "--set", "tls.secret=tls,workers.slots=1")
-	runPipeline(t, n, ca)
+	n, _ := prepare(t)
+	n.cluster.Helm(t, n.namespace, "install", "--skip-crds", "--set", "workers.slots=1")
+	runPipeline(t, n, generatedCA(t, n))
 }
 
 func TestTheChartRunsThreeServersWithEmbeddedNATS(t *testing.T) {
@@ -91,18 +100,20 @@ func TestTheChartRunsThreeServersWithEmbeddedNATS(t *testing.T) {
 	n, ca := prepare(t)
 	n.cluster.Helm(t, n.namespace, "install", "--skip-crds", "--set",
 		"tls.secret=tls,workers.slots=1,workers.replicas=1,controllers.replicas=3,nats.embedded=true,blob=file://"+t.TempDir())
-	runPipeline(t, n, ca)
+	runPipeline(t, n, ca.File)
 }
 
 func TestTheRenderedChartRunsAHighlyAvailableCluster(t *testing.T) {
-	n, ca := prepare(t)
+	n, _ := prepare(t)
 	n.cluster.Apply(t, n.namespace, n.cluster.Helm(t, n.namespace, "template", "--set",
-		"tls.secret=tls,tls.raft=true,workers.slots=1,controllers.replicas=3,nats.install=true,networkPolicy.enabled=true,pipelines.namespaces."+n.namespace+"=default,blob=file://"+t.TempDir()))
+		"workers.slots=1,controllers.replicas=3,nats.install=true,pipelines.namespaces."+n.namespace+"=default,blob=file://"+t.TempDir()))
 	Until(t, "the Job succeeds", func() bool { return n.pods("batch", "jobs")[0].Run() == nil })
-	runPipeline(t, n, ca)
+	runPipeline(t, n, generatedCA(t, n))
 
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(n.secret("weir-tls")["ca.crt"])
 	raft := net.JoinHostPort(n.address(n.service()).String(), "7080")
-	conn, err := tls.Dial("tcp", raft, &tls.Config{RootCAs: ca.Pool(), ServerName: n.service()})
+	conn, err := tls.Dial("tcp", raft, &tls.Config{RootCAs: roots, ServerName: n.service()})
 	Must(t, err)
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(time.Minute))

@@ -13,18 +13,24 @@ import (
 
 // Secrets names the Secrets of a Helm release. An empty name is skipped.
 type Secrets struct {
-	Namespace         string
-	Tokens, Key, NATS string
+	Namespace              string
+	Tokens, Key, NATS, TLS string
+	// TLSHosts are the host names and IP addresses of the certificate in TLS.
+	TLSHosts []string
 }
 
 // Initialize fills the Secrets that are empty with random values, and returns their names. The chart renders empty
 // Secrets when it cannot read the existing ones (ADR 117).
 func (s Secrets) Initialize(ctx context.Context, api *API) (filled []string, err error) {
+	certificate, err := newCertificate(s.TLSHosts)
+	if err != nil {
+		return nil, fmt.Errorf("generate a certificate: %w", err)
+	}
 	for _, one := range []struct {
 		name      string
 		values    map[string]string
 		immutable bool
-	}{{s.Tokens, newTokens(), false}, {s.Key, newKey(), true}, {s.NATS, newNATSLogin(), false}} {
+	}{{s.Tokens, newTokens(), false}, {s.Key, newKey(), true}, {s.NATS, newNATSLogin(), false}, {s.TLS, certificate, false}} {
 		if one.name == "" {
 			continue
 		}

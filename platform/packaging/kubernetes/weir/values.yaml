@@ -1,6 +1,3 @@
-# A setting whose default is auto is enabled in new installations and disabled in upgraded ones. helm template, which
-# Argo CD uses, cannot tell the two apart, so auto means disabled there.
-
 image:
   repository: weir
   tag: ''  # empty: the chart's appVersion
@@ -45,7 +42,7 @@ workers:
 # The NATS cluster for topics. By default, the single controller uses its embedded NATS server.
 nats:
   # Three controllers cluster their embedded NATS servers and also run tasks, so workers.replicas can be 0. NATS clients
-  # connect to port 4222 of the headless Service with a Weir token. Requires blob and tls.secret.
+  # connect to port 4222 of the headless Service with a Weir token. Requires blob and TLS.
   embedded: false
   url: ''          # the URLs of an existing cluster: nats://HOST:4222,…
   loginSecret: ''  # the name of a Secret whose key login contains USER:PASSWORD or a token
@@ -62,7 +59,7 @@ nats:
   storageClass: ''
   resources:
     requests: {cpu: 500m, memory: 512Mi}
-  requireSpread: auto  # never put two servers on one node while another node has none
+  requireSpread: true  # never put two servers on one node while another node has none
   nodeSelector: {}
   tolerations: []
   affinity: {}
@@ -74,12 +71,16 @@ blob: ''
 serviceAccount:
   annotations: {}  # for example, the cloud IAM role that grants access to the bucket
 
-# To enable TLS, name a Secret of type kubernetes.io/tls that includes ca.crt. Its certificate must be valid for
-# *.RELEASE-controllers.NAMESPACE.svc.cluster.local and RELEASE.NAMESPACE.svc, where RELEASE is the name of the
-# chart's Service. Workers present the same certificate, so it needs no IP addresses.
 tls:
+  enabled: true  # disable it only if a service mesh encrypts the traffic
+  # The name of an existing Secret of type kubernetes.io/tls that includes ca.crt. Its certificate must be valid for
+  # *.RELEASE-controllers.NAMESPACE.svc.cluster.local and RELEASE.NAMESPACE.svc, where RELEASE is the name of the
+  # chart's Service. Workers present the same certificate, so it needs no IP addresses. If this value is empty, the
+  # chart generates a CA and a certificate.
   secret: ''
-  raft: auto  # mutual TLS between controllers; the certificate must also allow client authentication
+  # Controllers authenticate each other with the certificate, which must then allow client authentication. Otherwise,
+  # they use the encryption key.
+  raft: true
 
 # The name of an existing Secret with API tokens. Its keys admin, worker and read each contain one token, and its key
 # tokens lists all of them, one "ROLE TOKEN" per line. If this value is empty, the chart generates the Secret.
@@ -93,13 +94,13 @@ keySecret: ''
 pipelines:
   enabled: true
   # Maps each Kubernetes namespace whose resources are deployed to a Weir namespace: {team-a: team-a, ops: '*'}. The
-  # value '*' lets resources choose, and the key '*' matches all other namespaces. If this value is empty, a new
-  # installation manages only its own namespace, and an upgraded one manages all namespaces.
+  # value '*' lets resources choose, and the key '*' matches all other namespaces. If this value is empty, only
+  # the release's own namespace is managed.
   namespaces: {}
 
 # Network policies that admit only controllers to the Raft port, and only NATS servers to the NATS route port.
 networkPolicy:
-  enabled: auto
+  enabled: true
   from: []  # the NetworkPolicy peers that can connect to the other ports, besides Weir's pods; empty: all clients
 
 service:

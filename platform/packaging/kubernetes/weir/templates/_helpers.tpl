@@ -35,28 +35,37 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{ if lookup "v1" "Secret" .Release.Namespace "" }}true{{ end }}
 {{- end }}
 
-{{/* Non-empty if the release was first installed with the restrictions whose default is auto. See defaults.yaml. */}}
-{{- define "weir.restricted" -}}
-{{- $name := include "weir.name" . }}
-{{- $key := lookup "v1" "Secret" .Release.Namespace (printf "%s-key" $name) }}
-{{- $reinstalled := dig "metadata" "labels" "helm.sh/chart" "" $key }}
-{{- if lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-defaults" $name) }}true
-{{- else if and .Release.IsInstall (not $reinstalled) (include "weir.online" .) }}true{{ end }}
-{{- end }}
-
-{{/* Non-empty if a setting is enabled. Takes (list $ VALUE). The value is missing after helm upgrade --reuse-values. */}}
+{{/* Non-empty unless a setting is false. After helm upgrade --reuse-values, the value can be missing or auto. */}}
 {{- define "weir.enabled" -}}
-{{- $value := index . 1 }}
-{{- if or (kindIs "invalid" $value) (eq (toString $value) "auto") }}{{ include "weir.restricted" (index . 0) }}
-{{- else if eq (toString $value) "true" }}true
-{{- else if ne (toString $value) "false" }}{{ fail (printf "invalid value %v: expected true, false or auto" $value) }}{{ end }}
+{{- if or (kindIs "invalid" .) (has (toString .) (list "true" "auto")) }}true
+{{- else if ne (toString .) "false" }}{{ fail (printf "invalid value %v: expected true or false" .) }}{{ end }}
 {{- end }}
 
-{{/* The namespace mapping as KUBERNETES=WEIR pairs; empty if all namespaces are managed. */}}
+{{/* The name of the TLS Secret; empty without TLS. */}}
+{{- define "weir.tls" -}}
+{{- if include "weir.enabled" .Values.tls.enabled }}{{ .Values.tls.secret | default (printf "%s-tls" (include "weir.name" .)) }}{{ end }}
+{{- end }}
+
+{{/* The comma-separated names of the generated certificate. The last ones are for kubectl port-forward. */}}
+{{- define "weir.tlsHosts" -}}
+{{- $name := include "weir.name" . }}
+{{- $service := printf "%s.%s" $name .Release.Namespace }}
+{{- $pods := printf "%s-controllers.%s.svc" $name .Release.Namespace }}
+{{- $domain := .Values.clusterDomain }}
+{{- list $name $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service $domain) $pods (printf "%s.%s" $pods $domain) (printf "*.%s.%s" $pods $domain) "localhost" "127.0.0.1" | join "," }}
+{{- end }}
+
+{{/* Pods wait until the Secret has these keys. */}}
+{{- define "weir.tlsVolume" -}}
+- name: tls
+  secret: {secretName: {{ include "weir.tls" . }}, items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+{{- end }}
+
+{{/* The namespace mapping as KUBERNETES=WEIR pairs. */}}
 {{- define "weir.namespaces" -}}
 {{- $pairs := list }}
 {{- range $from, $to := .Values.pipelines.namespaces }}{{ $pairs = append $pairs (printf "%s=%v" $from $to) }}{{ end }}
-{{- if $pairs }}{{ join "," $pairs }}{{ else if include "weir.restricted" . }}{{ .Release.Namespace }}=*{{ end }}
+{{- join "," $pairs | default (printf "%s=*" .Release.Namespace) }}
 {{- end }}
 
 {{- define "weir.natsSync" -}}
@@ -77,7 +86,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- end }}
 
 {{- define "weir.scheme" -}}
-{{ if .Values.tls.secret }}https{{ else }}http{{ end }}
+{{ if include "weir.tls" . }}https{{ else }}http{{ end }}
 {{- end }}
 
 {{- define "weir.natsURL" -}}

@@ -74,11 +74,11 @@ spec:
             {{- with .Values.blob }}
             - {{ printf "--blob=%s" . | quote }}
             {{- end }}
-            {{- if .Values.tls.secret }}
+            {{- if include "weir.tls" . }}
             - --tls-cert=/etc/weir/tls/tls.crt
             - --tls-key=/etc/weir/tls/tls.key
             - --tls-ca=/etc/weir/tls/ca.crt
-            {{- if and (gt $n 1) (or .Values.nats.embedded (include "weir.enabled" (list . .Values.tls.raft))) }}
+            {{- if and (gt $n 1) (or .Values.nats.embedded (include "weir.enabled" .Values.tls.raft)) }}
             - --raft-tls
             {{- end }}
             {{- else }}
@@ -106,7 +106,7 @@ spec:
             - {name: tmp, mountPath: /tmp}
             - {name: tokens, mountPath: /etc/weir/tokens, readOnly: true}
             - {name: key, mountPath: /etc/weir/key, readOnly: true}
-            {{- if .Values.tls.secret }}
+            {{- if include "weir.tls" . }}
             - {name: tls, mountPath: /etc/weir/tls, readOnly: true}
             {{- end }}
       volumes:
@@ -116,9 +116,8 @@ spec:
           secret: {secretName: {{ include "weir.tokens" . }}, items: [{key: tokens, path: tokens}]}
         - name: key
           secret: {secretName: {{ include "weir.key" . }}, items: [{key: secrets.key, path: secrets.key}]}
-        {{- if .Values.tls.secret }}
-        - name: tls
-          secret: {secretName: {{ .Values.tls.secret }}}
+        {{- if include "weir.tls" . }}
+        {{- include "weir.tlsVolume" . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:

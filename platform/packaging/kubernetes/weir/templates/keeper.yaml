@@ -76,13 +76,11 @@ spec:
             - --server={{ include "weir.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
             {{- if .Values.pipelines.enabled }}
             - --instance={{ .Release.Namespace }}/{{ .Release.Name }}
-            {{- with include "weir.namespaces" . }}
-            - {{ printf "--namespaces=%s" . | quote }}
-            {{- end }}
+            - {{ printf "--namespaces=%s" (include "weir.namespaces" .) | quote }}
             {{- else }}
             - --resources=false
             {{- end }}
-            {{- if .Values.tls.secret }}
+            {{- if include "weir.tls" . }}
             - --tls-ca=/etc/weir/tls/ca.crt
             {{- end }}
             {{- if gt (int (include "weir.maxWorkers" .)) 0 }}
@@ -97,11 +95,10 @@ spec:
           resources:
             requests: {cpu: 10m, memory: 64Mi}
             limits: {memory: 256Mi}
-          {{- if .Values.tls.secret }}
+          {{- if include "weir.tls" . }}
           volumeMounts:
             - {name: tls, mountPath: /etc/weir/tls, readOnly: true}
       volumes:
-        - name: tls
-          secret: {secretName: {{ .Values.tls.secret }}}
+        {{- include "weir.tlsVolume" . | nindent 8 }}
           {{- end }}
 {{- end }}

@@ -68,7 +68,7 @@ spec:
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: {{ if include "weir.enabled" (list . .Values.nats.requireSpread) }}DoNotSchedule{{ else }}ScheduleAnyway{{ end }}
+          whenUnsatisfiable: {{ if include "weir.enabled" .Values.nats.requireSpread }}DoNotSchedule{{ else }}ScheduleAnyway{{ end }}
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels:

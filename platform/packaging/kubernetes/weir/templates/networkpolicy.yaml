@@ -1,4 +1,4 @@
-{{- if include "weir.enabled" (list . (.Values.networkPolicy).enabled) }}
+{{- if include "weir.enabled" (.Values.networkPolicy).enabled }}
 {{- $name := include "weir.name" . }}
 {{- /* For each component: the ports that only its own pods can reach, and the ports for clients. */}}
 {{- $policies := dict

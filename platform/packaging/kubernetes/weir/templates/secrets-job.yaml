@@ -3,6 +3,7 @@
 {{- if not .Values.tokensSecret }}{{ $_ := set $secrets "tokens" (include "weir.tokens" .) }}{{ end }}
 {{- if not .Values.keySecret }}{{ $_ := set $secrets "key" (include "weir.key" .) }}{{ end }}
 {{- if and .Values.nats.install (not .Values.nats.passwordSecret) }}{{ $_ := set $secrets "nats" (include "weir.natsSecret" .) }}{{ end }}
+{{- if and (include "weir.tls" .) (not .Values.tls.secret) }}{{ $_ := set $secrets "tls" (include "weir.tls" .) }}{{ end }}
 
 {{- define "weir.secretsPod" -}}
 {{- $root := index . 0 -}}
@@ -24,6 +25,9 @@ spec:
         - {{ $root.Release.Namespace | quote }}
         {{- range $flag, $secret := index . 1 }}
         - --{{ $flag }}-secret={{ $secret }}
+        {{- end }}
+        {{- if (index . 1).tls }}
+        - {{ printf "--tls-hosts=%s" (include "weir.tlsHosts" $root) | quote }}
         {{- end }}
       resources:
         requests: {cpu: 10m, memory: 64Mi}

@@ -58,3 +58,17 @@ stringData:
   login: weir:{{ $password }}
 {{- end }}
 {{- end }}
+{{- if and (include "weir.tls" .) (not .Values.tls.secret) }}
+---
+{{ include "weir.secret" (list . (include "weir.tls" .)) }}
+{{- if $online }}
+{{- $old := lookup "v1" "Secret" .Release.Namespace (include "weir.tls" .) }}
+{{- if $old.data }}
+data: {{ toJson $old.data }}
+{{- else }}
+{{- $ca := genCA "Weir cluster CA" 3650 }}
+{{- $pair := genSignedCert "weir" (list "127.0.0.1") (without (include "weir.tlsHosts" . | splitList ",") "127.0.0.1") 3650 $ca }}
+data: {{ dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key) | toJson }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -77,9 +77,9 @@ spec:
   podMetricsEndpoints:
     - port: http
       scheme: {{ include "weir.scheme" . }}
-      {{- if .Values.tls.secret }}
+      {{- if include "weir.tls" . }}
       tlsConfig:
-        ca: {secret: {name: {{ .Values.tls.secret }}, key: ca.crt}}
+        ca: {secret: {name: {{ include "weir.tls" . }}, key: ca.crt}}
         serverName: {{ $name }}.{{ .Release.Namespace }}.svc
       {{- end }}
       authorization:

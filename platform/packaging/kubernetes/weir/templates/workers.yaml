@@ -49,7 +49,7 @@ spec:
             - --disk-limit={{ include "weir.cacheMiB" . }}MiB
             {{- end }}
             - --auth=on
-            {{- if .Values.tls.secret }}
+            {{- if include "weir.tls" . }}
             - --tls-cert=/etc/weir/tls/tls.crt
             - --tls-key=/etc/weir/tls/tls.key
             - --tls-ca=/etc/weir/tls/ca.crt
@@ -73,7 +73,7 @@ spec:
           volumeMounts:
             - {name: cache, mountPath: /var/cache/weir}
             - {name: tmp, mountPath: /tmp}
-            {{- if .Values.tls.secret }}
+            {{- if include "weir.tls" . }}
             - {name: tls, mountPath: /etc/weir/tls, readOnly: true}
             {{- end }}
       volumes:
@@ -90,7 +90,6 @@ spec:
           {{- end }}
         - name: tmp
           emptyDir: {}
-        {{- if .Values.tls.secret }}
-        - name: tls
-          secret: {secretName: {{ .Values.tls.secret }}}
+        {{- if include "weir.tls" . }}
+        {{- include "weir.tlsVolume" . | nindent 8 }}
         {{- end }}
