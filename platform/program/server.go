@@ -34,7 +34,7 @@ func (p Program) runServer(ctx context.Context, o cli.ServerOptions) error {
 	defer memory.Tend()()
 	s, err := server.Start(ctx, server.Options{
 		DataDir: o.DataDir, Listen: o.Listen, Postgres: o.Postgres, Auth: o.Auth, PlainHTTP: o.PlainHTTP, TLS: o.TLS, SecretsKeyFile: o.SecretsKey, FirstTokens: o.FirstTokens, Durability: server.Durability(o.Durability), BlobURL: o.BlobURL, NATSURL: o.NATSURL, NATSDomain: o.NATSDomain, NATSLogin: natsLogin(o.NATSLogin), NATSSyncsAlways: o.NATSSyncsAlways, LogBytes: signed(o.LogBytes), NATSListen: o.NATSListen,
-		NATSAuth: o.NATSAuth, NATSPeers: o.NATSPeers, NATSClusterListen: o.NATSClusterListen,
+		NATSPeers: o.NATSPeers, NATSClusterListen: o.NATSClusterListen,
 		NodeID: o.NodeID, RaftListen: o.RaftListen, RaftPeers: peers, AwaitJoin: o.AwaitJoin, Slots: o.Slots, Version: p.Build().Version, Revision: p.Build().Revision, Log: log,
 		OwnsProcess: true, StateBackend: p.StateBackend, MemoryBytes: signed(o.Memory.ProcessBytes), QueryBytes: signed(o.Memory.QueryBytes),
 		QueryTimeout: o.Memory.QueryTimeout,

@@ -52,7 +52,7 @@ func (s *process) ports() []rpc.Port {
 	raftTLS := s.options.raftAuth() != raftOpen // only exposed ports are reported
 	return []rpc.Port{
 		{Flag: "--listen", Address: s.options.Listen, Authenticates: s.gated, Encrypts: s.tls != nil},
-		{Flag: "--nats-listen", Address: s.options.NATSListen, Authenticates: s.options.NATSAuth, Encrypts: s.options.NATSAuth && s.tls != nil},
+		{Flag: "--nats-listen", Address: s.options.NATSListen, Authenticates: s.options.natsRequiresTokens(), Encrypts: s.gated && s.tls != nil},
 		{Flag: "--raft-listen", Address: s.options.RaftListen, Authenticates: raftTLS, Encrypts: raftTLS},
 	}
 }

@@ -19,8 +19,8 @@ const maxTopicProbes = 100
 // checkNATSPermissions tries every permission that the cluster requires on an external NATS server.
 func (s *process) checkNATSPermissions() rpc.Check {
 	return rpc.Check{Name: "nats-access", Do: func(ctx context.Context) ([]rpc.Finding, error) {
-		if s.options.NATSAuth {
-			return []rpc.Finding{{Severity: rpc.OK, Text: "the NATS port requires a token"}}, nil
+		if s.options.natsRequiresTokens() {
+			return []rpc.Finding{{Severity: rpc.OK, Text: "the NATS port authenticates its clients"}}, nil
 		}
 		if s.nats != nil {
 			return []rpc.Finding{{Severity: rpc.OK, Text: "the embedded NATS server has no access restrictions"}}, nil

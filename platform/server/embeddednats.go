@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -39,20 +40,18 @@ func (o *Options) checkNATSCluster() error {
 		return errors.New("--nats-peers requires a shared object store: specify --blob")
 	case o.TLS.Cert == "" || cmp.Or(o.Trust, o.TLS.CA) == "":
 		return errors.New("--nats-peers requires --tls-cert, --tls-key and --tls-ca; weir cluster init creates these files")
-	case o.NATSListen != "" && o.Auth == auth.ModeOn && !o.NATSAuth:
-		return errors.New("with --nats-peers and --auth on, --nats-listen requires --nats-auth")
 	}
 	return nil
 }
 
+// natsRequiresTokens reports whether this process has a NATS port that authenticates its clients.
+func (o *Options) natsRequiresTokens() bool {
+	return o.NATSListen != "" && o.NATSURL == "" && o.has(RoleController) && o.Auth != auth.ModeOff
+}
+
 func (o *Options) checkNATSAuth() error {
-	switch {
-	case !o.NATSAuth:
+	if !o.natsRequiresTokens() {
 		return nil
-	case o.NATSListen == "" || o.NATSURL != "" || !o.has(RoleController):
-		return errors.New("--nats-auth requires a controller with the embedded NATS server and --nats-listen")
-	case o.Auth != auth.ModeOn:
-		return errors.New("--nats-auth requires --auth on")
 	}
 	port := o.protection()
 	port.Flag, port.Listen = "--nats-listen", o.NATSListen
@@ -64,10 +63,12 @@ func (o *Options) checkNATSAuth() error {
 func (s *process) startNATS(ctx context.Context) (err error) {
 	o := embednats.Options{
 		DataDir: filepath.Join(s.options.DataDir, "nats"), Name: s.options.NodeID, AcknowledgeEarly: s.options.Durability == Interval, Memory: s.memory,
-		Listen: s.options.NATSListen, RequireTokens: s.options.NATSAuth, MaxStoreBytes: s.options.LogBytes, Log: s.options.Log.With("part", "nats"),
+		Listen: s.options.NATSListen, RequireTokens: s.options.natsRequiresTokens(), MaxStoreBytes: s.options.LogBytes, Log: s.options.Log.With("part", "nats"),
 		UseJournal: func() bool { return s.opened.Load() && s.node.View().Settings.Level >= catalog.LevelJournals },
 	}
-	if s.options.NATSAuth && s.tls != nil {
+	if !s.gated {
+		o.IsOwner = localuser.IsOwner
+	} else if o.RequireTokens && s.tls != nil {
 		if o.TLS, err = s.tls.ServerConfig("nats"); err != nil {
 			return err
 		}
@@ -110,7 +111,7 @@ func (s *process) catalogEnd() (end embednats.LogEnd, open bool) {
 
 // workerNATSURL returns the NATS URL for workers. It is empty if they connect through a controller's API port.
 func (s *process) workerNATSURL() string {
-	if s.options.NATSAuth || s.options.clustersNATS() {
+	if s.options.natsRequiresTokens() || s.options.clustersNATS() {
 		return ""
 	}
 	return s.NATSURL()
@@ -118,7 +119,7 @@ func (s *process) workerNATSURL() string {
 
 // followCatalogInNATS keeps the mappings and permissions of the embedded NATS server current until ctx is canceled.
 func (s *process) followCatalogInNATS(ctx context.Context) {
-	if !s.options.NATSAuth && !s.options.clustersNATS() {
+	if !s.options.natsRequiresTokens() && !s.options.clustersNATS() {
 		return
 	}
 	view := s.node.View()
@@ -145,7 +146,7 @@ func (s *process) configureNATS(view *catalog.State) {
 			s.log().Error("NATS clients of this server cannot publish to some topics", "error", err)
 		}
 	}
-	if s.options.NATSAuth {
-		s.nats.SetAuthorizer(func(token string) *embednats.Grant { return natsGrant(s.node.View(), token, s.options.Clock()) })
+	if s.options.natsRequiresTokens() {
+		s.nats.SetAuthorizer(s.authorizeNATS)
 	}
 }

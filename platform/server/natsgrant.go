@@ -10,6 +10,17 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
+func (s *process) authorizeNATS(token string) *embednats.Grant {
+	if auth.ShowsKey(auth.Bearer(token), s.localToken) {
+		return fullNATSGrant(auth.Loopback)
+	}
+	return natsGrant(s.node.View(), token, s.options.Clock())
+}
+
+func fullNATSGrant(user string) *embednats.Grant {
+	return &embednats.Grant{User: user, Publish: []string{">"}, Subscribe: []string{">"}}
+}
+
 // natsGrant returns the NATS permissions of a token, or nil if it is not valid. It lists each topic, because a namespace is
 // only a part of a subject token, which no wildcard can match.
 func natsGrant(view *catalog.State, token string, now time.Time) *embednats.Grant {
@@ -17,15 +28,15 @@ func natsGrant(view *catalog.State, token string, now time.Time) *embednats.Gran
 	if err != nil {
 		return nil
 	}
-	// Other inboxes receive the records of all namespaces.
-	g := &embednats.Grant{User: p.ID, Subscribe: []string{"_INBOX." + p.ID + ".>"}}
+	g := fullNATSGrant(p.ID)
 	if t, _ := view.Token(p.ID); t.Expires != 0 {
 		g.Expires = time.UnixMicro(t.Expires)
 	}
 	if p.Role == catalog.RoleWorker || p.Role == catalog.RoleAdmin && p.Namespace == "" {
-		g.Publish, g.Subscribe = []string{">"}, []string{">"}
 		return g
 	}
+	g.Inbox = "_INBOX." + p.ID + "." // other inboxes receive the records of all namespaces
+	g.Publish, g.Subscribe = nil, []string{g.Inbox + ">"}
 	writes := p.Role == catalog.RoleDeploy || p.Role == catalog.RoleAdmin
 	for t := range view.Topics(p.Namespace) {
 		if t.System != "" {

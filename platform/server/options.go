@@ -103,8 +103,6 @@ type Options struct {
 	LetterAge   time.Duration
 	LetterBytes int64
 	NATSListen  string // where the embedded NATS takes plain clients; empty: nowhere
-	// NATSAuth requires tokens on NATSListen, and TLS if the API has it.
-	NATSAuth bool
 	// NATSPeers are the NATSClusterListen addresses of three controllers that cluster their embedded NATS servers.
 	NATSPeers         []string
 	NATSClusterListen string

@@ -88,7 +88,6 @@ type ServerOptions struct {
 	// NATSSyncsAlways declares that the external NATS servers sync every write.
 	NATSSyncsAlways   bool
 	NATSListen        string // where the embedded NATS takes outside clients; empty: nowhere
-	NATSAuth          bool
 	NATSPeers         []string
 	NATSClusterListen string
 	BlobURL           string // object storage instead of a folder; empty: DataDir/blobs

@@ -245,7 +245,7 @@ func TestAServerThatOthersCanReachWantsProtection(t *testing.T) {
 	if _, errs, exit := run(t, "", "", local, "server", "--data-dir", t.TempDir(), "--listen", ":7070", "--auth", "on", "--plain-http"); exit != 0 || started.Auth != "on" || !started.PlainHTTP {
 		t.Errorf("exit %d, %+v: %s", exit, started, errs)
 	}
-	_, errs, exit := run(t, "", "", local, "server", "--data-dir", t.TempDir(), "--nats-listen", "0.0.0.0:4222")
+	_, errs, exit := run(t, "", "", local, "server", "--data-dir", t.TempDir(), "--nats-listen", "0.0.0.0:4222", "--auth", "off")
 	if exit != 0 || !strings.Contains(errs, "warning: --nats-listen 0.0.0.0:4222") {
 		t.Errorf("an open port of NATS: exit %d, %q", exit, errs)
 	}

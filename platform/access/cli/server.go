@@ -46,9 +46,9 @@ exactly-once results. An external NATS server has its own durability settings.
 
 Authentication: by default, the server's own user has full access on loopback, and
 other users need a token (see weir token). On any other address, --auth on is required,
-and every client needs a token. The initial admin token is then written to admin.token
-in the data directory. On the Raft port, controllers authenticate each other with
-certificates (--raft-tls) or with the key in --secrets-key-file.`,
+and the clients of all ports need a token. The initial admin token is then written to
+admin.token in the data directory. On the Raft port, controllers authenticate each
+other with certificates (--raft-tls) or with the key in --secrets-key-file.`,
 		Example: `  weir server --data-dir ./weir-data
   weir server --data-dir /var/lib/weir --listen 127.0.0.1:7070
   weir server --data-dir ./weir-data --nats-listen 127.0.0.1:4222
@@ -78,9 +78,8 @@ certificates (--raft-tls) or with the key in --secrets-key-file.`,
 			if _, err := (auth.Protection{Listen: o.Listen, Mode: o.Auth, TLS: o.TLS.Cert != "", PlainHTTP: o.PlainHTTP}).Decide(); err != nil {
 				return explain(err).as(ExitUsage)
 			}
-			protected := map[string]bool{"--nats-listen": o.NATSAuth, "--raft-listen": o.TLS.CA != "" || o.RaftTLS || o.Auth != auth.ModeOff}
 			for _, port := range []struct{ flag, address string }{{"--nats-listen", o.NATSListen}, {"--raft-listen", o.RaftListen}} {
-				if auth.Exposed(port.address) && !protected[port.flag] {
+				if auth.Exposed(port.address) && o.Auth == auth.ModeOff && (port.flag == "--nats-listen" || o.TLS.CA == "" && !o.RaftTLS) {
 					fmt.Fprintf(a.env.Stderr, "%s %s %s is exposed to the network without authentication, so anyone who can reach it has full access; use a loopback "+
 						"address or a private network\n",
 						a.errs().yellow("warning:"), port.flag, port.address)
@@ -126,7 +125,8 @@ certificates (--raft-tls) or with the key in --secrets-key-file.`,
 	f.Var((*sizeFlag)(&o.LetterBytes), "dead-letter-bytes", "maximum size of each new dead-letter topic, such as 1GiB (0: unlimited)")
 	a.natsFlags(cmd, &o.NATSLogin)
 	f.StringVar(&o.NATSListen, "nats-listen", "", "listen address of the embedded NATS server for NATS clients (default: disabled)")
-	f.BoolVar(&o.NATSAuth, "nats-auth", false, "require a Weir token on --nats-listen, and TLS if --tls-cert is set")
+	f.Bool("nats-auth", false, "no effect") // the configuration files of existing clusters contain it
+	must(f.MarkHidden("nats-auth"))
 	f.StringVar(&o.NATSClusterListen, "nats-cluster-listen", "", "listen address for traffic between embedded NATS servers; required with --nats-peers")
 	f.StringSliceVar(&o.NATSPeers, "nats-peers", nil, "comma-separated --nats-cluster-listen addresses of all three controllers, which then replicate topics and sync every write")
 	f.StringVar(&o.BlobURL, "blob", "", "object store for state, modules and job graphs: s3://BUCKET/PREFIX?region=NAME, gs://, azblob://, hdfs:// or file:///DIR "+

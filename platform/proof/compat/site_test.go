@@ -69,7 +69,7 @@ func (s *site) serve(binary string, env ...string) {
 	}
 	s.client = e2e.NewClientWith(s.URL(), s.token)
 	if s.nc == nil {
-		if s.nc, err = e2e.DialNATS(s.NATSURL()); err != nil {
+		if s.nc, err = e2e.DialNATS("nats://" + s.token + "@" + s.NATSListen); err != nil {
 			s.t.Fatal(err)
 		}
 		s.t.Cleanup(s.nc.Close)

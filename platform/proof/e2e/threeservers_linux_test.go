@@ -134,7 +134,7 @@ func TestTheNATSPortOfASingleServerRequiresTokens(t *testing.T) {
 	dir, api := t.TempDir(), testport.Address(t)
 	p := tokenPort{T: t, url: testport.Address(t)}
 	m := &Member{Binary: built.binary, Log: filepath.Join(dir, "server.log"),
-		Args: []string{"server", "--data-dir", dir, "--listen", api, "--auth", "on", "--nats-listen", p.url, "--nats-auth"}}
+		Args: []string{"server", "--data-dir", dir, "--listen", api, "--auth", "on", "--nats-listen", p.url}}
 	defer m.Kill()
 	p.check(m.Start(t.Context()))
 	token, err := os.ReadFile(filepath.Join(dir, "admin.token"))

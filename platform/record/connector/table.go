@@ -209,7 +209,7 @@ type Env struct {
 	Memory *memory.Account
 	// Alone is set if this process is the only controller, and therefore sees the files that its sources read.
 	Alone bool
-	// Guest is set if the namespace has limits. It may then not use the server's own resources, such as credentials.
+	// Guest is set if the namespace may not use the server's own credentials.
 	Guest  bool
 	Stdin  io.Reader
 	Stdout io.Writer

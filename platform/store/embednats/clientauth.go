@@ -18,6 +18,8 @@ type Grant struct {
 	User               string   // shown in the server log
 	Publish, Subscribe []string // subject patterns
 	Expires            time.Time
+	// Inbox is the prefix of all subjects to which the holder can have responses and records sent. Empty allows any.
+	Inbox string
 }
 
 // Authorizer returns the grant for a token, or nil if the token is not valid.
@@ -61,8 +63,9 @@ func (a *tokenAuth) Check(c server.ClientAuthentication) bool {
 	if inProcess(c) {
 		return true
 	}
-	if socket := a.port.socket(c.GetID()); socket == nil || !a.port.tokens {
-		return socket != nil
+	relay := a.port.relay(c.GetID())
+	if relay == nil || relay.granted == nil {
+		return relay != nil
 	}
 	id, token := c.GetID(), cmp.Or(c.GetOpts().Token, c.GetOpts().Password)
 	a.mu.Lock()
@@ -78,6 +81,10 @@ func (a *tokenAuth) Check(c server.ClientAuthentication) bool {
 	user := grant.user()
 	user.ConnectionDeadline = grant.Expires
 	c.RegisterUser(user)
+	select {
+	case relay.granted <- grant.Inbox:
+	default: // the client has repeated its CONNECT
+	}
 	if a.clients[id] = (&tokenClient{c, token, grant}); len(a.clients) > a.pruneAt {
 		a.prune()
 	}

@@ -59,6 +59,8 @@ type Options struct {
 	TLS *tls.Config
 	// RequireTokens admits only the clients that the Authorizer accepts, and none before SetAuthorizer.
 	RequireTokens bool
+	// IsOwner reports whether a client has all permissions without a token. It can be nil.
+	IsOwner func(net.Conn) bool
 	// Memory is the budget of the process, from which the clients of that port take a share. It can be nil.
 	Memory *memory.Account
 	// Cluster is nil for a single server.

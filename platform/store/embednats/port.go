@@ -34,7 +34,8 @@ type clientPort struct {
 	pipe       func() (net.Conn, error)
 	tls        *tls.Config // can be nil
 	tokens     bool
-	syncer     *syncer // nil if acknowledgements are not held
+	isOwner    func(net.Conn) bool // can be nil
+	syncer     *syncer             // nil if acknowledgements are not held
 	memory     *memory.Account
 	log        *slog.Logger
 	maxClients int
@@ -52,7 +53,7 @@ type clientPort struct {
 func newClientPort(o Options, pipe func() (net.Conn, error), log *slog.Logger) *clientPort {
 	share := o.Memory.Capacity() / portShare
 	return &clientPort{
-		pipe: pipe, tls: o.TLS, tokens: o.RequireTokens, memory: o.Memory, log: log, stall: stallTimeout,
+		pipe: pipe, tls: o.TLS, tokens: o.RequireTokens, isOwner: o.IsOwner, memory: o.Memory, log: log, stall: stallTimeout,
 		maxClients: int(min(max(share/clientBytes, minClients), maxClients)), maxTransit: max(share, minTransitBytes),
 		relays: map[*relay]bool{}, byID: map[uint64]*relay{},
 	}
@@ -90,6 +91,9 @@ func (p *clientPort) close() {
 func (p *clientPort) serve(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	r := &relay{port: p, socket: conn, wake: make(chan struct{}, 1)}
+	if p.tokens && (p.isOwner == nil || !p.isOwner(conn)) {
+		r.granted = make(chan string, 1)
+	}
 	ctx, r.end = context.WithCancelCause(ctx)
 	defer r.end(nil)
 	if !p.add(r) {
@@ -122,14 +126,11 @@ func (p *clientPort) identify(r *relay, id uint64) {
 	r.id, p.byID[id] = id, r
 }
 
-// socket returns the TCP connection of a client, or nil if the client has not connected through this port.
-func (p *clientPort) socket(id uint64) net.Conn {
+// relay returns the relay of a client, or nil if the client has not connected through this port.
+func (p *clientPort) relay(id uint64) *relay {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r := p.byID[id]; r != nil {
-		return r.socket
-	}
-	return nil
+	return p.byID[id]
 }
 
 func (p *clientPort) remove(r *relay) {

@@ -26,6 +26,8 @@ var errControlLine = errors.New("control line is too long")
 type scanner struct {
 	// response receives the payload of each MSG and HMSG without a reply subject, before scan returns. It can be nil.
 	response func(payload []byte)
+	// selects, if set, receives every control line, and reports whether response receives the payload instead.
+	selects func(line []byte) bool
 
 	partial []byte // the start of a control line, or of an inspected payload
 	size    int    // of the current payload, including the line end
@@ -82,6 +84,7 @@ func (s *scanner) payload(part []byte) {
 }
 
 func (s *scanner) controlLine(line []byte) {
+	selected := s.selects != nil && s.selects(line)
 	var operation, last []byte
 	fields := 0
 	for field := range bytes.FieldsFuncSeq(line, func(r rune) bool { return r == ' ' || r == '\t' || r == '\r' }) {
@@ -97,6 +100,6 @@ func (s *scanner) controlLine(line []byte) {
 	if size, err := strconv.ParseUint(string(last), 10, 30); err == nil {
 		s.size = int(size) + lineEndBytes
 		s.left = s.size
-		s.inspect = s.response != nil && size <= maxInspectedBytes && (fields == 4 && is("MSG") || fields == 5 && is("HMSG"))
+		s.inspect = s.response != nil && size <= maxInspectedBytes && (selected || s.selects == nil && (fields == 4 && is("MSG") || fields == 5 && is("HMSG")))
 	}
 }

@@ -41,6 +41,8 @@ type relay struct {
 	port   *clientPort
 	socket net.Conn
 	end    context.CancelCauseFunc
+	// granted receives the inbox of the client's grant. It is nil if the client requires no token.
+	granted chan string
 
 	id        uint64
 	held      int64 // the bytes in transit
@@ -49,7 +51,8 @@ type relay struct {
 	wake   chan struct{}
 	mu     sync.Mutex // guards the following fields
 	output []*page
-	ended  bool // the server has closed its connection
+	ended  bool   // the server has closed its connection
+	notice []byte // the last output, if the relay has rejected the client's input
 }
 
 // run returns the reason why the connection has ended.
@@ -67,7 +70,13 @@ func (r *relay) run(ctx context.Context) error {
 	if err == nil {
 		copies.Go(func() { r.receive(server) })
 		copies.Go(func() {
-			if err := r.upload(server, client); err != nil {
+			err := r.upload(&clientInput{server: server, granted: r.granted, ended: ctx.Done()}, client)
+			if errors.Is(err, errNotPermitted) {
+				r.mu.Lock()
+				r.notice = fmt.Appendf(nil, "-ERR '%s'\r\n", err)
+				r.mu.Unlock()
+				_ = server.Close()
+			} else if err != nil {
 				r.end(err)
 			}
 		})
@@ -101,7 +110,7 @@ func (r *relay) handshake(ctx context.Context, server net.Conn) (net.Conn, error
 	}
 	config := r.port.tls
 	info["host"], info["port"], info["client_ip"] = to.IP, to.Port, from.IP
-	info["auth_required"], info["tls_required"] = r.port.tokens, config != nil
+	info["auth_required"], info["tls_required"] = r.granted != nil, config != nil
 	if line, err = json.Marshal(info); err != nil {
 		return nil, err
 	}
@@ -134,7 +143,7 @@ func readChunks(from io.Reader, use func(chunk []byte) error) error {
 
 // upload copies the client's input to the server, which allocates a whole message when the message starts. It returns nil if
 // the server has closed the connection, because its last output can contain the reason.
-func (r *relay) upload(server, client net.Conn) error {
+func (r *relay) upload(server io.Writer, client net.Conn) error {
 	var input scanner
 	held := 0
 	err := readChunks(client, func(chunk []byte) error {
@@ -192,7 +201,10 @@ func (r *relay) receive(server net.Conn) {
 		r.queue(chunk, synced, false)
 		return err
 	})
-	r.queue(nil, nil, true)
+	r.mu.Lock()
+	notice := r.notice
+	r.mu.Unlock()
+	r.queue(notice, nil, true)
 }
 
 func (r *relay) queue(chunk []byte, synced <-chan struct{}, last bool) {

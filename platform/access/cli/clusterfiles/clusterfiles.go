@@ -109,7 +109,7 @@ func (o Options) flags(i int) map[string]any {
 		"auth": "on", "initial-tokens": file("tokens"), "secrets-key-file": file("secrets.key"),
 		"tls-cert": file("node.pem"), "tls-key": file("node.key"), "tls-ca": file("ca.pem"),
 		"raft-listen": address(raftPort), "raft-tls": true, "peers": peers,
-		"nats-cluster-listen": address(routePort), "nats-peers": routes, "nats-listen": address(natsPort), "nats-auth": true,
+		"nats-cluster-listen": address(routePort), "nats-peers": routes, "nats-listen": address(natsPort),
 	}
 }
 

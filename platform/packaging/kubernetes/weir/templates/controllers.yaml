@@ -59,7 +59,6 @@ spec:
             - --nats-cluster-listen=$(POD).{{ $domain }}:6222
             - --nats-peers={{ join "," $routes }}
             - --nats-listen=0.0.0.0:4222
-            - --nats-auth
             - --slots={{ .Values.workers.slots }}
             {{- end }}
             {{- with include "weir.natsURL" . }}
