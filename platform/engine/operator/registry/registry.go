@@ -370,7 +370,7 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: fetch.Kind, Description: "Sends the HTTP requests of stateful functions",
-		New: plain(fetch.New), StatefulFunctions: true,
+		New: func(d Deps) operator.Operator { return fetch.New(d.Functions.Endpoints) }, StatefulFunctions: true,
 		Config: reflect.TypeFor[fetch.Config](), External: Callbacks, AddressKey: []string{"caller_type", "caller_id"},
 	},
 	{

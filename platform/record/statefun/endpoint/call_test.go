@@ -33,7 +33,7 @@ func bubble(t *testing.T, c Config, handle http.HandlerFunc, test func(t *testin
 		ended := make(chan struct{})
 		go func() { defer close(ended); _ = s.Serve(p) }()
 		c.URL = "http://server/"
-		e, err := build(c, p.Dial)
+		e, err := NewThrough(c, p.Dial)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -213,7 +213,7 @@ func TestASlowAnswerHasTimeAsLongAsItGoesOn(t *testing.T) {
 func TestAServerThatTakesNoRequestOrNoConnectionHasItsName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var kept []net.Conn // whose other end nobody reads
-		e, err := build(Config{URL: "http://server/", CallTimeoutMs: 10_005}, func(context.Context, string, string) (net.Conn, error) {
+		e, err := NewThrough(Config{URL: "http://server/", CallTimeoutMs: 10_005}, func(context.Context, string, string) (net.Conn, error) {
 			ours, theirs := net.Pipe()
 			kept = append(kept, theirs)
 			return ours, nil
@@ -235,16 +235,16 @@ func TestAServerThatTakesNoRequestOrNoConnectionHasItsName(t *testing.T) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		}
-		e, err := build(Config{URL: "http://server/", CallTimeoutMs: 20}, hang)
+		e, err := NewThrough(Config{URL: "http://server/", CallTimeoutMs: 20}, hang)
 		if err != nil {
 			t.Fatal(err)
 		}
 		fails(t, e, ErrConnect, "connection failed within the call timeout")
-		if e, err = build(Config{URL: "http://server/", CallTimeoutMs: 20, ConnectMs: 15}, hang); err != nil {
+		if e, err = NewThrough(Config{URL: "http://server/", CallTimeoutMs: 20, ConnectMs: 15}, hang); err != nil {
 			t.Fatal(err)
 		}
 		fails(t, e, ErrConnect, "connection failed: cannot connect to server:80: timed out after 15ms")
-		if e, err = build(Config{URL: "http://server/"}, hang); err != nil {
+		if e, err = NewThrough(Config{URL: "http://server/"}, hang); err != nil {
 			t.Fatal(err)
 		}
 		fails(t, e, ErrConnect, "6 attempts in 1m0s, last error: POST http://server/: connection failed within the call timeout")
@@ -280,7 +280,7 @@ func TestHalfAnswersHaveTheirNames(t *testing.T) {
 		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n8;": {ErrHalf, "truncated after 4 bytes"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			e, err := build(Config{URL: "http://server/", CallTimeoutMs: 40}, raw(answer))
+			e, err := NewThrough(Config{URL: "http://server/", CallTimeoutMs: 40}, raw(answer))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -292,7 +292,7 @@ func TestHalfAnswersHaveTheirNames(t *testing.T) {
 	// servers may not say that this is all.
 	for _, answer := range []string{"HTTP/1.0 200 OK\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", "HTTP/1.1 204 No Content\r\n\r\n", "HTTP/1.0 200 OK\r\n\r\nwhole"} {
 		synctest.Test(t, func(t *testing.T) {
-			e, err := build(Config{URL: "http://server/", CallTimeoutMs: 40}, raw(answer))
+			e, err := NewThrough(Config{URL: "http://server/", CallTimeoutMs: 40}, raw(answer))
 			if err != nil {
 				t.Fatal(err)
 			}

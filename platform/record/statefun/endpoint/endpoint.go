@@ -105,10 +105,10 @@ func (c Config) Check() error {
 type dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 // New checks a configuration, and reads its files.
-func New(c Config) (*Endpoint, error) { return build(c, nil) }
+func New(c Config) (*Endpoint, error) { return NewThrough(c, nil) }
 
-// build is New; through, if it is not nil, stands for the network.
-func build(c Config, through dial) (*Endpoint, error) {
+// NewThrough is like New, but opens its connections with through, unless that is nil.
+func NewThrough(c Config, through dial) (*Endpoint, error) {
 	url, err := parse(c.URL)
 	if err != nil {
 		return nil, fmt.Errorf("%w: url %q: %w", ErrConfig, c.URL, err)

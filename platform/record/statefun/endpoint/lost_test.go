@@ -30,7 +30,7 @@ func TestAConnectionToAnUnresponsiveServerIsClosed(t *testing.T) {
 					_, _ = io.WriteString(w, r.Proto)
 				})}
 				go func() { _ = server.Serve(network) }()
-				e, err := build(Config{URL: "http://server/", H2C: c.h2c, ReadMs: 500}, network.Dial)
+				e, err := NewThrough(Config{URL: "http://server/", H2C: c.h2c, ReadMs: 500}, network.Dial)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -30,6 +31,7 @@ var index = state.Timer{Kind: state.EventTime, Time: async.MarkerTime}
 
 // Operator makes requests and keeps each in state until its answer is out.
 type Operator struct {
+	env    func(context.Context) endpoint.Env
 	ctx    *operator.Context
 	caller *caller
 	keyer  *functions.Keyer
@@ -61,8 +63,8 @@ type result struct {
 	answer answer
 }
 
-// New makes the operator.
-func New() *Operator { return &Operator{} }
+// New returns the operator. env is as for async.Network.
+func New(env func(context.Context) endpoint.Env) *Operator { return &Operator{env: env} }
 
 // Open makes again what was under way.
 func (o *Operator) Open(ctx *operator.Context) (err error) {
@@ -74,7 +76,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if c.MaxInFlight == 0 {
 		c.MaxInFlight = DefaultInFlight
 	}
-	o.caller = newCaller(c.Allow)
+	o.caller = newCaller(c.Allow, async.Network(ctx, o.env))
 	o.calls = async.New[result](min(c.MaxInFlight, MaxInFlight), ctx.Wake)
 	o.out = batch.NewBuilder(functions.Message)
 	if o.keyer, err = functions.NewKeyer(functions.Request, "caller_type", "caller_id"); err != nil {

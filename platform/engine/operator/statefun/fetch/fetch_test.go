@@ -34,7 +34,7 @@ type rig struct {
 
 func open(t *testing.T, c Config, entries ...state.Entry) *rig {
 	t.Helper()
-	r := &rig{t: t, op: New(), wake: make(chan struct{}, 1)}
+	r := &rig{t: t, op: New(nil), wake: make(chan struct{}, 1)}
 	var err error
 	if r.state, err = arena.Open(state.Options{Descriptors: []state.Descriptor{{Name: "requests", Form: state.Entries}, {Name: "next", Form: state.Single}}}); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth/tlstest"
 	"github.com/weirstream/weir/platform/base/failpoint/pipenet"
+	"github.com/weirstream/weir/platform/engine/operator/support/async"
 )
 
 func TestAConnectionToASilentlyLostServerIsClosed(t *testing.T) {
@@ -34,7 +35,7 @@ func TestAConnectionToASilentlyLostServerIsClosed(t *testing.T) {
 			Handler:   http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.Proto) }),
 		}
 		go func() { _ = server.ServeTLS(network, "", "") }()
-		c := newCaller([]string{"localhost"})
+		c := newCaller([]string{"localhost"}, async.Network(nil, nil))
 		transport := c.client.Transport.(*http.Transport)
 		transport.Proxy, transport.DialContext, transport.TLSClientConfig = nil, network.Dial, &tls.Config{RootCAs: trusted, Time: clock}
 		call := func() {

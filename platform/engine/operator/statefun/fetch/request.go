@@ -21,6 +21,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/functions"
 )
@@ -187,10 +188,15 @@ type caller struct {
 	allow  allowed
 }
 
-func newCaller(allow []string) *caller {
+func newCaller(allow []string, network endpoint.Env) *caller {
 	t := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: DefaultInFlight, IdleConnTimeout: time.Minute,
-		DialContext: (&net.Dialer{Timeout: DefaultTimeout}).DialContext, TLSHandshakeTimeout: DefaultTimeout, MaxResponseHeaderBytes: 64 << 10,
+		Proxy: network.Proxy, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: DefaultInFlight, IdleConnTimeout: time.Minute,
+		DialContext: func(ctx context.Context, kind, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
+			defer cancel()
+			return network.Dial(ctx, kind, address)
+		},
+		TLSHandshakeTimeout: DefaultTimeout, MaxResponseHeaderBytes: 64 << 10,
 		// Requests share a connection of HTTP/2, so none of them ends one whose server went
 		// away without a word.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pongLimit},
@@ -254,7 +260,7 @@ func (c *caller) once(ctx context.Context, r *request, key string, out *answer) 
 		if ctx.Err() == context.DeadlineExceeded {
 			err = fmt.Errorf("%s %s: no response within %s", method, r.URL, timeout)
 		}
-		return true, 0, err
+		return !errors.Is(err, connector.ErrPermanent), 0, err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, MaxAnswerBytes+1))

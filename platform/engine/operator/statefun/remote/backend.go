@@ -48,7 +48,7 @@ func openPlace(ctx *operator.Context, config Place, modules udf.Deps) (p *place,
 	case config.Endpoint.Named != nil:
 		err = p.openNamed(ctx, modules)
 	default:
-		p.endpoint, err = endpoint.New(config.Endpoint)
+		p.endpoint, err = endpoint.NewThrough(config.Endpoint, async.Network(ctx, modules.Endpoints).Dial)
 	}
 	if p.endpoint != nil {
 		p.endpoint.Failed = (&trouble{log: ctx.Log, meter: ctx.Meter}).attempt

@@ -3,6 +3,8 @@ package async
 import (
 	"context"
 	"fmt"
+	"net"
+	"net/http"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -59,4 +61,13 @@ func (e *Endpoints) Close() {
 	for _, client := range e.clients {
 		client.Close()
 	}
+}
+
+// Network returns the environment for a pipeline's requests that use no named endpoint. Its Dial and Proxy enforce the limits
+// of the namespace. env can be nil, in which case there are none.
+func Network(ctx *operator.Context, env func(context.Context) endpoint.Env) endpoint.Env {
+	if env == nil {
+		return endpoint.Env{Dial: new(net.Dialer).DialContext, Proxy: http.ProxyFromEnvironment}
+	}
+	return env(connector.For(context.Background(), connector.Caller{PipelineUID: ctx.PipelineUID}))
 }
