@@ -16,20 +16,22 @@ import (
 )
 
 // goGuest builds testdata/goguest once, as a user would.
-var goGuest = sync.OnceValues(func() ([]byte, error) {
+var goGuest = sync.OnceValues(func() ([]byte, error) { return linkGoGuest("") })
+
+func linkGoGuest(flags string) ([]byte, error) {
 	dir, err := os.MkdirTemp("", "weir-goguest")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
 	out := filepath.Join(dir, "guest.wasm")
-	cmd := exec.Command("go", "build", "-buildmode=c-shared", "-ldflags=-s -w", "-o", out, "./testdata/goguest")
+	cmd := exec.Command("go", "build", "-buildmode=c-shared", "-ldflags=-s -w "+flags, "-o", out, "./testdata/goguest")
 	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return nil, errors.New(string(text))
 	}
 	return os.ReadFile(out)
-})
+}
 
 func buildGoGuest(t testing.TB) []byte {
 	t.Helper()
@@ -98,7 +100,7 @@ func TestTheSameCallsOnFreshInstancesGiveTheSameBytes(t *testing.T) {
 		in, handle := newInstance(t, h, buildGoGuest(t), InstanceOptions{})
 		var all string
 		for _, c := range [][]byte{text(1, 0, "x y z"), text(2, 9, ""), text(1, 0, "y")} {
-			out, err := call(t.Context(), in, handle, c, CallOptions{ClockMicros: 77, Seed: 5})
+			out, err := call(t.Context(), in, handle, c, CallOptions{ClockMicros: 77, Entropy: make(Entropy, EntropyBytes)})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -80,7 +80,7 @@ func TestClonesBeginWhereTheImageWasTakenAndSeeNothingOfOneAnother(t *testing.T)
 		}
 		// Enough distinct words make maps grow, and the collector run.
 		line := strings.Repeat(fmt.Sprintf("w%d ", rng.IntN(300)), 1+rng.IntN(40))
-		out, err := call(t.Context(), l.in, l.handle, text(1, 0, line), CallOptions{Seed: rng.Uint64()})
+		out, err := call(t.Context(), l.in, l.handle, text(1, 0, line), CallOptions{})
 		if want := l.model.count(line); err != nil || string(out) != want {
 			t.Fatalf("step %d: %q, %v, want %q", step, out, err, want)
 		}
@@ -154,7 +154,7 @@ func TestWhatAGuestDrawsInACallComesFromTheCallsSeedInClonesToo(t *testing.T) {
 	warm.must(t)
 	draw := func(o *Opening, seed uint64) string {
 		in, handle := o.must(t)
-		out, err := call(t.Context(), in, handle, text(12, 0, ""), CallOptions{Seed: seed})
+		out, err := call(t.Context(), in, handle, text(12, 0, ""), CallOptions{Entropy: append(make(Entropy, EntropyBytes-1), byte(seed))})
 		if err != nil {
 			t.Fatal(err)
 		}

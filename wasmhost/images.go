@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
-	"math/rand/v2"
 	"sync"
 	"time"
 )
@@ -229,7 +228,7 @@ func (o *Opening) instantiate(ctx context.Context) (*Instance, uint32, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	handle, err := in.Open(ctx, o.request, CallOptions{ClockMicros: time.Now().UnixMicro(), Seed: rand.Uint64()})
+	handle, err := in.Open(ctx, o.request, CallOptions{ClockMicros: time.Now().UnixMicro()})
 	if err = in.orBudgetError(err); err != nil {
 		return nil, 0, errors.Join(err, in.Close(ctx))
 	}

@@ -41,9 +41,11 @@ type Instance struct {
 
 	clockMicros int64
 	clockReads  uint64
-	random      uint64
-	observed    observed // by the current or last call
-	files       [maxOpenFiles]zoneFile
+	random      randomSource
+	// seedsGoRuntime is set while the next random bytes are those that Go's runtime reads before any package is initialized.
+	seedsGoRuntime bool
+	observed       observed
+	files          [maxOpenFiles]zoneFile
 
 	run    guestContext
 	mod    api.Module
@@ -63,7 +65,7 @@ type Instance struct {
 	coroutine *coroutine // of a resumable call that has not ended
 }
 
-// observed records which non-deterministic inputs a call has read.
+// observed records whether the current or last call has read the clock, and whether any call has read random bytes.
 type observed struct{ wallClock, entropy bool }
 
 // guestContext is what wazero hands to imports, so that they find their instance.
@@ -164,8 +166,13 @@ func (in *Instance) initialize(ctx context.Context, deadline time.Time) error {
 		options.Deadline = time.Now().Add(DefaultOpenTimeout)
 	}
 	in.begin(ctx, options, DefaultOpenTimeout)
+	in.seedsGoRuntime = in.module.report.Go
+	defer func() { in.seedsGoRuntime = false }()
 	return in.invoke(exportInitialize, f)
 }
+
+// MemoryDenied reports whether the current or last call has requested more memory than the instance can have.
+func (in *Instance) MemoryDenied() bool { return in.memory.denied }
 
 // SetClock changes the clock for the rest of the current call. Only an import of that call may use it.
 func (in *Instance) SetClock(micros int64) { in.clockMicros = micros }
@@ -176,10 +183,10 @@ func (in *Instance) ExtendDeadline(d, total time.Duration) {
 	m.deadline = max(m.deadline, min(m.spent(now())+d, m.began+total))
 }
 
-// begin sets up clock, seed, limits and logs of a call.
+// begin sets up clock, entropy, limits and logs of a call.
 func (in *Instance) begin(ctx context.Context, options CallOptions, fallback time.Duration) {
-	in.clockMicros, in.clockReads, in.random = options.ClockMicros, 0, options.Seed
-	in.files, in.observed = [maxOpenFiles]zoneFile{}, observed{}
+	in.clockMicros, in.clockReads, in.random = options.ClockMicros, 0, randomSource{entropy: options.Entropy}
+	in.files, in.observed = [maxOpenFiles]zoneFile{}, observed{entropy: in.observed.entropy}
 	in.log.begin()
 	in.memory.denied = false
 	fuel := in.meter.begin(ctx, options.Deadline, fallback)

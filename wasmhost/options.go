@@ -80,8 +80,8 @@ type CallOptions struct {
 	Deadline time.Time
 	// ClockMicros is the time that the guest sees, in microseconds since 1970.
 	ClockMicros int64
-	// Seed feeds the guest's randomness.
-	Seed uint64
+	// Entropy determines the guest's random bytes.
+	Entropy Entropy
 	// MaxOutputBytes caps the result; 0: DefaultMaxOutputBytes.
 	MaxOutputBytes uint32
 }

@@ -31,7 +31,7 @@ func Warm(ctx context.Context, wasm []byte, name string) ([]byte, error) {
 	if f.Function == nil {
 		return nil, fmt.Errorf("cannot warm up the module: it has no export %s", name)
 	}
-	in.begin(ctx, CallOptions{Deadline: time.Now().Add(time.Minute)}, time.Minute)
+	in.begin(ctx, CallOptions{Deadline: time.Now().Add(time.Minute), Entropy: make(Entropy, EntropyBytes)}, time.Minute)
 	if err := in.invoke(name, f); err != nil {
 		return nil, fmt.Errorf("cannot warm up the module: %w", err)
 	}

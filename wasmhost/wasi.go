@@ -36,7 +36,7 @@ const (
 	eventSize        = 32
 )
 
-// wasiImports is the closed table: a clock that stands still, seeded randomness,
+// wasiImports is the closed table: a clock that stands still, random bytes,
 // output as log lines, a folder of time zones, and nothing else. What is not named answers ENOSYS.
 var wasiImports = []hostImport{
 	{"args_get", types{i32, i32}, types{i32}, answer(wasiOK)},
@@ -114,28 +114,6 @@ func clockTime(c *guestCall) {
 		c.in.observed.wallClock = true
 	}
 	binary.LittleEndian.PutUint64(c.bytes(c.u32(2), 8), nanos)
-	c.result(wasiOK)
-}
-
-// randomGet is splitmix64 over the call's seed.
-func randomGet(c *guestCall) {
-	ptr, n := c.u32(0), c.u32(1)
-	if n > maxWasiBytes {
-		c.result(wasiInval)
-		return
-	}
-	b := c.bytes(ptr, n)
-	c.in.observed.entropy = true
-	for len(b) > 0 {
-		c.in.random += 0x9e3779b97f4a7c15
-		z := c.in.random
-		z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
-		z = (z ^ z>>27) * 0x94d049bb133111eb
-		z ^= z >> 31
-		var word [8]byte
-		binary.LittleEndian.PutUint64(word[:], z)
-		b = b[copy(b, word[:]):]
-	}
 	c.result(wasiOK)
 }
 

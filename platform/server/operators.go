@@ -27,14 +27,14 @@ func (s *process) newOperator(kind string) (operator.Operator, error) {
 		Source:        source.Deps{Open: s.openSource, Writers: s.topicWriters, Checkpoints: s.blobs, Answers: &s.answers},
 		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.outputSync(), TopicThrottle: s.topicThrottle, DurableTopics: s.options.NATSURL == "", AwaitedID: planner.CommittedID},
 		Lookup:        lookupjoin.Deps{Open: s.openLookup, Answers: &s.answers},
-		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, Trials: &s.rollbacks, BeforeCall: s.resetInstances(), Endpoints: s.endpoints},
+		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, Trials: &s.rollbacks, BeforeCall: s.resetInstances(), Endpoints: s.endpoints, Secret: s.findSecret},
 		AuthorizeFile: s.authorizeFile,
 	})
 }
 
 // newIsolatedOperator creates an operator that reports no metrics and has no access to external systems.
 func (s *process) newIsolatedOperator(kind string) (operator.Operator, error) {
-	return registry.New(kind, registry.Deps{Functions: udf.Deps{Modules: s.modules, Quotas: &s.quotas}})
+	return registry.New(kind, registry.Deps{Functions: udf.Deps{Modules: s.modules, Quotas: &s.quotas, Secret: s.findSecret}})
 }
 
 func (s *process) endpoints(ctx context.Context) endpoint.Env {

@@ -33,7 +33,7 @@ func (s *process) executeShadow(ctx context.Context, job *shadow.Job, _ func()) 
 	s.log().Debug("replaying a shadow run", "run", job.ID)
 	w := &shadow.Worker{
 		Blobs: s.blobs, Modules: s.modules, Quotas: &s.quotas, OpenSource: s.openSource, NewState: s.newState,
-		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(), Redact: s.hidden.Text,
+		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(), Secret: s.findSecret, Redact: s.hidden.Text,
 	}
 	return w.Execute(ctx, job), nil
 }

@@ -110,8 +110,12 @@ func (r *replay) open(ctx context.Context, m *weirv1.RecordCallsResponse) error 
 	if err != nil {
 		return err
 	}
+	config, err := new(udf.Secrets).Expand(ctx, json.RawMessage(m.GetConfig()), "", secretFromEnvironment)
+	if err != nil {
+		return err
+	}
 	r.function = m.GetFunction()
-	r.opening = module.Opening("", udf.OpenRequest(udf.Config{Config: json.RawMessage(m.GetConfig())}, known, f, assets), wasmhost.InstanceOptions{Imports: &r.recordedHost})
+	r.opening = module.Opening("", udf.OpenRequest(udf.Config{Config: config}, known, f, assets), wasmhost.InstanceOptions{Imports: &r.recordedHost})
 	r.instance, r.handle, err = r.opening.Instance(ctx)
 	return err
 }
@@ -123,7 +127,7 @@ func (r *replay) call(ctx context.Context, m *weirv1.RecordCallsResponse, c *wei
 	r.recordedHost = recordedHost{reads: c.GetReads()}
 	out := Replayed{Time: c.GetTime().AsTime(), Causes: int(c.GetCauses())}
 	answer, err := r.instance.Call(ctx, r.handle, len(c.GetCall()), func(dst []byte) { copy(dst, c.GetCall()) }, wasmhost.CallOptions{
-		Deadline: time.Now().Add(replayTimeout), ClockMicros: c.GetTime().AsTime().UnixMicro(), Seed: c.GetSeed(),
+		Deadline: time.Now().Add(replayTimeout), ClockMicros: c.GetTime().AsTime().UnixMicro(), Entropy: wasmhost.StoredEntropy(c.GetEntropy(), c.GetSeed()),
 	})
 	out.Logs = r.lines
 	var trap *wasmhost.Trap

@@ -18,13 +18,14 @@ type Recorded struct {
 
 // RecordedCall is a call with all of its inputs, so that replaying it gives the same result.
 type RecordedCall struct {
-	Micros int64 // the clock that the function saw
-	Seed   uint64
-	Rows   int
-	Call   []byte
-	Reads  []RecordedRead // reads of state that is not passed with calls, in order
-	Answer []byte         // nil if the call trapped
-	Died   string         // the reason for the trap
+	Micros  int64 // the clock that the function saw
+	Seed    uint64
+	Entropy []byte // see wasmhost.StoredEntropy
+	Rows    int
+	Call    []byte
+	Reads   []RecordedRead // reads of state that is not passed with calls, in order
+	Answer  []byte         // nil if the call trapped
+	Died    string         // the reason for the trap
 }
 
 // RecordedRead is the result of a state read.

@@ -193,6 +193,7 @@ func (l *logical) chooseTypes(a *application) {
 func (l *logical) typeConfigs(a *application) {
 	for _, c := range a.Config {
 		if at, ok := l.findType(a, c.Type); ok && at < len(a.types) {
+			l.checkFunctionSecrets(c.Type.Pos, c.Config)
 			a.types[at].config = c.Config
 		} else if ok {
 			l.problem(c.Type.Pos, "set the configuration on the function's server", "type %s is a remote function and does not accept a 'config' field", c.Type.Value)

@@ -320,6 +320,7 @@ func (l *logical) operator(n *node) {
 	if !ok {
 		return
 	}
+	l.checkFunctionSecrets(n.pos, o.Config)
 	n.module, n.function = m, f
 	n.Kind, n.Config, n.DeclaredMode = udf.Kind, udf.Config{}, true // the configuration is completed when the node is placed
 	for i := range f.Outputs {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // qualify names secrets with their namespace, so that a graph needs no context.
@@ -54,4 +55,17 @@ func (l *logical) checkSecrets(at optionsAt, options map[string]any) {
 // qualified tells whether all references of a text are in one namespace, as qualify leaves them.
 func qualified(text, namespace string) bool {
 	return strings.Count(text, "${secret:") == strings.Count(text, "${secret:"+namespace+"/")
+}
+
+// checkFunctionSecrets validates the references in a function's configuration. They stay unqualified in the job graph.
+func (l *logical) checkFunctionSecrets(pos pipelinespec.Pos, config []byte) {
+	_, names, err := secrets.Qualify(string(config), l.namespace())
+	if err != nil {
+		l.problem(pos, "", "config: %v", err)
+	}
+	for _, name := range names {
+		if !l.world.HasSecret(name) {
+			l.problem(pos, "create it with: weir secret set "+name, "secret %q not found", name)
+		}
+	}
 }

@@ -91,7 +91,7 @@ func (p *replay) newOperator(kind string) (operator.Operator, error) {
 	o := p.run.worker
 	return registry.New(kind, registry.Deps{
 		Lookup:    lookupjoin.Deps{Replay: p.answer},
-		Functions: udf.Deps{Modules: o.Modules, Quotas: o.Quotas, Endpoints: answerlog.Replayer(p.answer).Endpoints},
+		Functions: udf.Deps{Modules: o.Modules, Quotas: o.Quotas, Secret: o.Secret, Endpoints: answerlog.Replayer(p.answer).Endpoints},
 	})
 }
 

@@ -59,6 +59,8 @@ type Worker struct {
 	Memory      *memory.Account
 	MemoryLimit int64
 	SpillDir    string
+	// Secret provides the secrets in the configurations of functions.
+	Secret func(ctx context.Context, namespace, name string) (string, error)
 	// Redact removes secrets from an error message.
 	Redact func(string) string
 }

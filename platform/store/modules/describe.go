@@ -43,12 +43,12 @@ func (b *pushBudget) ReleaseMemory(size int64) {
 }
 
 // describe returns the manifest of a module and the memory that it uses after its start. Two instances with different clocks
-// and seeds must return the same manifest.
+// and random bytes must return the same manifest.
 func (s *Store) describe(ctx context.Context, m *wasmhost.Module, assets []frame.Asset) (text []byte, memoryBytes uint64, err error) {
 	var texts [2][]byte
 	now := time.Now().UnixMicro()
 	for i := range texts {
-		options := wasmhost.CallOptions{Seed: uint64(i), ClockMicros: now + int64(i)*1e9}
+		options := wasmhost.CallOptions{ClockMicros: now + int64(i)*1e9}
 		if texts[i], memoryBytes, err = s.describeOnce(ctx, m, assets, options); err != nil {
 			return nil, 0, err
 		}

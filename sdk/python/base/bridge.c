@@ -149,16 +149,31 @@ static void spoil(void) {
 /* Reports whether a handler is running. See RANDOM_CHANGES in build.py. */
 int weir_in_handler(void) { return now != NULL; }
 
-static uint64_t import_seed;
+/* The key of the entropy of imports, and the number of its blocks that the current call has used. */
+static uint32_t import_key[8], import_blocks;
+
+/* Computes a block of ChaCha20 (RFC 8439) with a nonce of zero. */
+static void chacha20_block(const uint32_t key[8], uint32_t counter, uint32_t out[16]) {
+    uint32_t in[16] = {0x61707865, 0x3320646e, 0x79622d32, 0x6b206574, [12] = counter};
+    memcpy(in + 4, key, 32);
+    memcpy(out, in, sizeof in);
+    for (int i = 0; i < 80; i++) { /* quarter rounds: four columns, then four diagonals */
+        int skew = i >> 2 & 1;
+        uint32_t *a = out + (i & 3), *b = out + 4 + ((i + skew) & 3), *c = out + 8 + ((i + 2 * skew) & 3), *d = out + 12 + ((i + 3 * skew) & 3);
+        *a += *b, *d = __builtin_rotateleft32(*d ^ *a, 16), *c += *d, *b = __builtin_rotateleft32(*b ^ *c, 12);
+        *a += *b, *d = __builtin_rotateleft32(*d ^ *a, 8), *c += *d, *b = __builtin_rotateleft32(*b ^ *c, 7);
+    }
+    for (int i = 0; i < 16; i++) out[i] += in[i];
+}
 
 /* Replaces the C library's function, from which CPython gets all its entropy. An import in a handler draws from a separate
-   sequence (splitmix64), because it runs on only some of the instances that may execute a call. */
+   sequence, because it runs on only some of the instances that may execute a call. */
 int getentropy(void *buffer, size_t size) {
     if (!now || !PyList_GET_SIZE(loading)) return (errno = __wasi_random_get(buffer, size)) ? -1 : 0;
-    for (size_t i = 0; i < size; i++) {
-        uint64_t z = import_seed += 0x9e3779b97f4a7c15;
-        z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9;
-        ((uint8_t *)buffer)[i] = (z ^ z >> 27) * 0x94d049bb133111eb >> 56;
+    uint32_t block[16];
+    for (size_t at = 0; at < size; at += sizeof block) {
+        chacha20_block(import_key, import_blocks++, block);
+        memcpy((uint8_t *)buffer + at, block, size - at < sizeof block ? size - at : sizeof block);
     }
     return 0;
 }
@@ -166,7 +181,8 @@ int getentropy(void *buffer, size_t size) {
 /* Prepares the random generators at the start of a call. It always consumes the same amount of entropy. */
 static bool seed_generators(void) {
     getentropy(PyByteArray_AS_STRING(call_seed), PyByteArray_GET_SIZE(call_seed));
-    memcpy(&import_seed, PyByteArray_AS_STRING(call_seed), sizeof import_seed);
+    getentropy(import_key, sizeof import_key);
+    import_blocks = 0;
     if (!PyList_GET_SIZE(unseeded)) return true;
     PyObject *none = PyObject_CallNoArgs(reseed);
     Py_XDECREF(none);

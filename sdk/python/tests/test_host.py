@@ -155,3 +155,10 @@ def test_integers_of_every_length_pass_through_reused_rows_and_state(tmp_path: P
     got, _ = run("reuse", [{"key": keys[i % 3], "n": n} for i, n in enumerate(numbers)], "out", work=tmp_path)
     pairs = sorted((row["n"], row["before"]) for row in got["out"])
     assert (pairs, got["dead_letters"]) == (sorted(zip(numbers, [0, 0, 0, *numbers], strict=False)), [])
+
+
+def test_a_full_cache_costs_no_row_and_tokens_do_not_repeat(tmp_path: Path) -> None:
+    rows = [{"size": 1 << 28 if i == 1000 else 100_000} for i in range(2000)]
+    got, _ = run("hoard", rows, "out", work=tmp_path)
+    assert len({row["token"] for row in got["out"]}) == len(got["out"]) == 1999
+    assert ["MemoryError" in letter["reason"] for letter in got["dead_letters"]] == [True]

@@ -507,6 +507,17 @@ HOST(do_random) {
     return JS_NewFloat64(js, (double)(bits >> 11) * 0x1p-53);
 }
 
+/* Returns an ArrayBuffer of cryptographically secure random bytes. */
+HOST(do_entropy) {
+    UNUSED;
+    static uint8_t bytes[65536];
+    uint32_t size;
+    if (JS_ToUint32(js, &size, argv[0])) return JS_EXCEPTION;
+    if (size > sizeof bytes) return JS_ThrowRangeError(js, "cannot generate %u random bytes at once; the limit is %zu", size, sizeof bytes);
+    if (__wasi_random_get(bytes, size)) return JS_ThrowInternalError(js, "random numbers are not available");
+    return JS_NewArrayBufferCopy(js, bytes, size);
+}
+
 HOST(do_timer) {
     UNUSED;
     int32_t timer;
@@ -782,7 +793,8 @@ HOST(do_run) {
 }
 
 static const JSCFunctionListEntry host_functions[] = {
-    JS_CFUNC_DEF("emit", 1, do_emit), JS_CFUNC_DEF("fact", 1, do_fact), JS_CFUNC_DEF("random", 0, do_random), JS_CFUNC_DEF("timer", 3, do_timer),
+    JS_CFUNC_DEF("emit", 1, do_emit), JS_CFUNC_DEF("fact", 1, do_fact), JS_CFUNC_DEF("random", 0, do_random), JS_CFUNC_DEF("entropy", 1, do_entropy),
+    JS_CFUNC_DEF("timer", 3, do_timer),
     JS_CFUNC_DEF("value", 1, do_value), JS_CFUNC_DEF("get", 2, do_get), JS_CFUNC_DEF("put", 3, do_put), JS_CFUNC_DEF("append", 2, do_append),
     JS_CFUNC_DEF("clear", 1, do_clear), JS_CFUNC_DEF("scan", 1, do_scan), JS_CFUNC_DEF("log", 2, do_log), JS_CFUNC_DEF("metric", 3, do_metric),
     JS_CFUNC_DEF("encode", 1, do_encode), JS_CFUNC_DEF("decode", 1, do_decode), JS_CFUNC_DEF("run", 1, do_run),

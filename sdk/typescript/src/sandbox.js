@@ -10,6 +10,7 @@ import { check, typeOf } from "./schema.js"
 /**
  * The additional functions of base/bridge.c.
  * @typedef {object} More
+ * @property {(size: number) => ArrayBuffer} entropy returns cryptographically secure bytes
  * @property {(code: Uint8Array) => Record<string, unknown>} run
  * @property {(text: string) => Uint8Array} encode
  * @property {(bytes: Uint8Array) => string} decode
@@ -269,12 +270,12 @@ const crypto = {
   /** @template {ArrayBufferView} T @param {T} into */
   getRandomValues(into) {
     const bytes = new Uint8Array(into.buffer, into.byteOffset, into.byteLength)
-    for (let i = 0; i < bytes.length; i++) bytes[i] = Math.floor(256 * Math.random())
+    for (let at = 0; at < bytes.length; at += 65536) bytes.set(new Uint8Array(host.entropy(Math.min(bytes.length - at, 65536))), at)
     return into
   },
   randomUUID() {
     const digits = [...crypto.getRandomValues(new Uint8Array(16))].map((b) => b.toString(16).padStart(2, "0")).join("")
-    const variant = "89ab"[Math.floor(4 * Math.random())]
+    const variant = "89ab"[parseInt(digits.charAt(16), 16) & 3]
     return digits.replace(/^(.{8})(.{4}).(.{3}).(.{3})(.{12})$/, `$1-$2-4$3-${variant}$4-$5`)
   },
 }

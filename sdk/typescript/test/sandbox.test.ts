@@ -209,6 +209,12 @@ test("top-level code sees the time and its own random values", { skip }, () => {
   assert.notEqual(first, second)
 })
 
+test("a full cache costs no row, and tokens do not repeat", { skip }, () => {
+  const rows = Array.from({ length: 2000 }, (_, i) => ({ size: i === 1000 ? 1 << 28 : 100_000 }))
+  const { out } = run("hoard", rows, "out")
+  assert.deepEqual([out.out?.length, new Set(out.out).size, out.dead_letters?.length], [1999, 1999, 1])
+})
+
 test("a Map in state keeps its order across batches", { skip }, () => {
   const visits = Array.from({ length: 5000 }, (_, i) => ({ user: "ann", page: `${9999 - i}` }))
   const expected = visits.map((_, i) => JSON.stringify({ page: visits[i - 1]?.page ?? "" }))

@@ -27,6 +27,15 @@ var (
 
 var readAtOpen string
 
+// readsAtInit is set by the linker.
+var readsAtInit string
+
+func init() {
+	if readsAtInit != "" {
+		readAtOpen = crand.Text()
+	}
+}
+
 type total struct{ count, sum int64 }
 
 func address(b []byte) uint32 { return uint32(uintptr(unsafe.Pointer(unsafe.SliceData(b)))) }

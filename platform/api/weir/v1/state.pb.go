@@ -712,10 +712,11 @@ type RecordedCall struct {
 	Seed          uint64                 `protobuf:"varint,2,opt,name=seed,proto3" json:"seed,omitempty"`
 	Causes        uint32                 `protobuf:"varint,3,opt,name=causes,proto3" json:"causes,omitempty"` // The number of rows and timers in the call.
 	Call          []byte                 `protobuf:"bytes,4,opt,name=call,proto3" json:"call,omitempty"`
-	Reads         []*RecordedRead        `protobuf:"bytes,5,rep,name=reads,proto3" json:"reads,omitempty"`   // Reads of state that is not passed with the call.
-	Answer        []byte                 `protobuf:"bytes,6,opt,name=answer,proto3" json:"answer,omitempty"` // Empty if the call crashed.
-	Died          string                 `protobuf:"bytes,7,opt,name=died,proto3" json:"died,omitempty"`     // An alias of trap.
-	Trap          string                 `protobuf:"bytes,8,opt,name=trap,proto3" json:"trap,omitempty"`     // The reason why the call crashed, if it did.
+	Reads         []*RecordedRead        `protobuf:"bytes,5,rep,name=reads,proto3" json:"reads,omitempty"`     // Reads of state that is not passed with the call.
+	Answer        []byte                 `protobuf:"bytes,6,opt,name=answer,proto3" json:"answer,omitempty"`   // Empty if the call crashed.
+	Died          string                 `protobuf:"bytes,7,opt,name=died,proto3" json:"died,omitempty"`       // An alias of trap.
+	Trap          string                 `protobuf:"bytes,8,opt,name=trap,proto3" json:"trap,omitempty"`       // The reason why the call crashed, if it did.
+	Entropy       []byte                 `protobuf:"bytes,9,opt,name=entropy,proto3" json:"entropy,omitempty"` // The key of the random bytes that the call has read.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -804,6 +805,13 @@ func (x *RecordedCall) GetTrap() string {
 		return x.Trap
 	}
 	return ""
+}
+
+func (x *RecordedCall) GetEntropy() []byte {
+	if x != nil {
+		return x.Entropy
+	}
+	return nil
 }
 
 type RecordedRead struct {
@@ -927,7 +935,7 @@ const file_weir_v1_state_proto_rawDesc = "" +
 	"\x06module\x18\x02 \x01(\tR\x06module\x12\x16\n" +
 	"\x06config\x18\x03 \x01(\tR\x06config\x12+\n" +
 	"\x05calls\x18\x04 \x03(\v2\x15.weir.v1.RecordedCallR\x05calls\x12\x18\n" +
-	"\adropped\x18\x05 \x01(\x04R\adropped\"\xeb\x01\n" +
+	"\adropped\x18\x05 \x01(\x04R\adropped\"\x85\x02\n" +
 	"\fRecordedCall\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
 	"\x04seed\x18\x02 \x01(\x04R\x04seed\x12\x16\n" +
@@ -936,7 +944,8 @@ const file_weir_v1_state_proto_rawDesc = "" +
 	"\x05reads\x18\x05 \x03(\v2\x15.weir.v1.RecordedReadR\x05reads\x12\x16\n" +
 	"\x06answer\x18\x06 \x01(\fR\x06answer\x12\x12\n" +
 	"\x04died\x18\a \x01(\tR\x04died\x12\x12\n" +
-	"\x04trap\x18\b \x01(\tR\x04trap\"<\n" +
+	"\x04trap\x18\b \x01(\tR\x04trap\x12\x18\n" +
+	"\aentropy\x18\t \x01(\fR\aentropy\"<\n" +
 	"\fRecordedRead\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\x03R\x06result\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes2\xe3\x01\n" +

@@ -36,6 +36,9 @@ type Journal struct {
 	Latest    int64 `json:"latest,omitempty"`    // the time of the last completion
 	Pinned    int   `json:"-" codec:"pinned"`    // the size of Reads and Scans in bytes
 
+	// Entropy is the key of the handler's random bytes; see wasmhost.StoredEntropy. Seed is only for the SDK's own generator.
+	Entropy []byte `json:"entropy,omitempty"`
+
 	completions []completion
 }
 

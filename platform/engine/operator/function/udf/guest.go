@@ -2,7 +2,6 @@ package udf
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/abi"
@@ -32,13 +31,11 @@ type guest struct {
 }
 
 // open reserves the memory of an instance and starts the first one.
-func (g *guest) open(s *setup, assets []frame.Asset, imports wasmhost.Imports) error {
+func (g *guest) open(s *setup, namespace string, request []byte, imports wasmhost.Imports) error {
 	g.ctx, g.timeout, g.write = s.ctx, CallTimeout, func(dst []byte) { g.writer.Write(dst) }
 	if s.config.CallTimeoutMs > 0 {
 		g.timeout = time.Duration(s.config.CallTimeoutMs) * time.Millisecond
 	}
-	namespace, _, _ := strings.Cut(s.ctx.Pipeline, "/")
-	request := OpenRequest(s.config, s.manifest, s.function, assets)
 	g.opening = s.module.Opening(namespace, request, wasmhost.InstanceOptions{MemoryPages: s.config.MemoryPages, Imports: imports})
 	if s.deps.Quotas != nil {
 		g.quota = s.deps.Quotas.Of(namespace)
@@ -78,7 +75,7 @@ func (g *guest) renew() error {
 }
 
 // call runs the call that the writer has prepared, and returns its encoded effects.
-func (g *guest) call(c *frame.Call, size int) (out []byte, took time.Duration, err error) {
+func (g *guest) call(c *frame.Call, size int, entropy wasmhost.Entropy) (out []byte, took time.Duration, err error) {
 	turn, err := g.beginTurn()
 	if err != nil {
 		return nil, 0, err
@@ -86,7 +83,7 @@ func (g *guest) call(c *frame.Call, size int) (out []byte, took time.Duration, e
 	defer func() { turn.End(took) }() // also after a panic, so that other calls do not wait for this one
 	started := time.Now()
 	options := wasmhost.CallOptions{
-		Deadline: started.Add(g.timeout), ClockMicros: c.Clock, Seed: c.Seed, MaxOutputBytes: c.MaxOutput + abi.EffectsSlackBytes,
+		Deadline: started.Add(g.timeout), ClockMicros: c.Clock, Entropy: entropy, MaxOutputBytes: c.MaxOutput + abi.EffectsSlackBytes,
 	}
 	if g.resumable {
 		out, err = g.callResumable(size, options)

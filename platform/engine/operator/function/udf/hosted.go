@@ -326,7 +326,7 @@ func (h *overlay) fresh(p hostedPlace, after []byte, cleared int) []scanEntry {
 // Log passes a line of the guest on.
 func (h *overlay) Log(level int, line []byte) {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError}
-	h.r.ctx.Log.Log(noContext, levels[min(max(level, 0), len(levels)-1)], string(line))
+	h.r.ctx.Log.Log(noContext, levels[min(max(level, 0), len(levels)-1)], h.r.secrets.Text(string(line)))
 }
 
 // Metric passes a metric of the guest on.

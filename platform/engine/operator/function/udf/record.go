@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/wasmhost"
 )
 
 // recordFor is how long calls are recorded after a request. A client repeats the request to continue.
@@ -35,25 +36,29 @@ func (r *runner) takeRecorded(q operator.Recording) operator.Recorded {
 
 func (r *runner) recording() bool { return r.recorder != nil && time.Now().Before(r.recorder.until) }
 
-// record starts recording the prepared call if an active recording selects it.
-func (r *runner) record(size int) {
-	rec := r.recorder
+// record starts recording the prepared call if an active recording selects it. It returns the entropy of the call.
+func (r *runner) record(size int) wasmhost.Entropy {
+	rec, entropy := r.recorder, r.journaled
 	if rec == nil {
-		return
+		return entropy
 	}
 	if time.Now().After(rec.until) {
 		r.recorder = nil
-		return
+		return entropy
 	}
 	if !r.has(rec.Key) {
-		return
+		return entropy
 	}
 	if rec.bytes+size > rec.Bytes {
 		rec.lost++
-		return
+		return entropy
 	}
-	rec.now = &operator.RecordedCall{Micros: r.call.Clock, Seed: r.call.Seed, Rows: r.call.CauseCount(), Call: make([]byte, size)}
+	if len(entropy) == 0 {
+		entropy = wasmhost.NewEntropy()
+	}
+	rec.now = &operator.RecordedCall{Micros: r.call.Clock, Seed: r.call.Seed, Entropy: entropy, Rows: r.call.CauseCount(), Call: make([]byte, size)}
 	r.guest.writer.Write(rec.now.Call)
+	return entropy
 }
 
 // has reports whether the call includes a key.
@@ -83,6 +88,7 @@ func (r *runner) recorded(answer []byte, err error) {
 	} else {
 		rec.now.Answer = bytes.Clone(answer)
 	}
+	r.secrets.mask(rec.now)
 	rec.kept = append(rec.kept, *rec.now)
 	rec.bytes += len(rec.now.Call) + len(rec.now.Answer) + len(rec.now.Died)
 	for i := range rec.now.Reads {

@@ -34,13 +34,13 @@ func withReplay(r *runner) *replayer {
 
 // newJournal returns the journal of a handler that starts now.
 func (p *replayer) newJournal() *replay.Journal {
-	return &replay.Journal{Clock: p.ctx.Clock(), Seed: p.rng.Uint64(), Attempt: uint32(p.ctx.Attempt), Module: p.config.Module}
+	return &replay.Journal{Clock: p.ctx.Clock(), Seed: p.rng.Uint64(), Entropy: wasmhost.NewEntropy(), Attempt: uint32(p.ctx.Attempt), Module: p.config.Module}
 }
 
 // use selects the handler of the next call.
 func (p *replayer) use(j *replay.Journal, readOnly bool) {
 	p.handler.Use(j, readOnly)
-	p.clock, p.call.Attempt = j.Clock, j.Attempt
+	p.clock, p.call.Attempt, p.journaled = j.Clock, j.Attempt, wasmhost.StoredEntropy(j.Entropy, j.Seed)
 }
 
 // begin implements callHandler.

@@ -158,7 +158,7 @@ func describe(ctx context.Context, m *wasmhost.Module) (*manifest.Manifest, erro
 
 // plan is how a test wants the operator.
 type plan struct {
-	module, function                 string
+	module, function, config         string
 	inputs                           []string // schemas, where they are not what the function declares
 	failing                          bool     // refused records fail the job
 	timeoutMs                        int64
@@ -240,7 +240,7 @@ func tryOpen(t testing.TB, p plan) (*rig, error) {
 	r.rows = make([][]operatortest.Row, len(f.Outputs)+1)
 	p.deps.Modules = &shared
 	r.Operator = New(p.deps)
-	config := Config{Module: p.module, Function: p.function, DeadLetters: !p.failing, CallTimeoutMs: p.timeoutMs, MemoryPages: p.pages, Endpoints: p.endpoints}
+	config := Config{Module: p.module, Function: p.function, Config: json.RawMessage(p.config), DeadLetters: !p.failing, CallTimeoutMs: p.timeoutMs, MemoryPages: p.pages, Endpoints: p.endpoints}
 	if p.canary != nil {
 		others := config
 		config.Config, config.Canary = json.RawMessage(p.canary.code), &Canary{Share: p.canary.share, Others: others}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -73,9 +74,11 @@ type runner struct {
 	dead     *deadletter.Writer // nil if a rejected row fails the job
 
 	// The owner maintains these, and call.Watermark.
-	clock  int64 // the processing time of the next calls
-	passed int64 // the last watermark that was emitted; output at or before it is late
-	canary bool  // failures are attributed to a canary
+	clock int64 // the processing time of the next calls
+	// journaled is the entropy of the handler that the next calls run. It is empty if they are never replayed.
+	journaled wasmhost.Entropy
+	passed    int64 // the last watermark that was emitted; output at or before it is late
+	canary    bool  // failures are attributed to a canary
 
 	// The current call. Its buffers are reused.
 	call    frame.Call
@@ -87,6 +90,7 @@ type runner struct {
 
 	sizer
 	rng      *rand.Rand
+	secrets  Secrets
 	recorder *recorder // nil unless calls are recorded
 	hunt     hunt
 	broken   broken
@@ -134,7 +138,7 @@ func newPartRunner(s setup, p part) (*runner, error) {
 	r := &runner{
 		setup: s, sig: p.sig, encoders: make([]frame.Encoder, len(p.sig.Outputs)), passed: element.MinTime,
 		sizer: sizer{rowsPerCall: firstRows, leastRows: MinRowsPerCall},
-		// Exactly-once does not require a secret or repeatable seed.
+		// These seeds are for the SDKs' own generators, which are not cryptographic.
 		rng: rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), uint64(ctx.Task))),
 		call: frame.Call{
 			Watermark: element.MinTime, FirstGroup: uint32(ctx.FirstGroup), LastGroup: uint32(ctx.LastGroup), Attempt: uint32(ctx.Attempt),
@@ -164,8 +168,13 @@ func (r *runner) start() error {
 	if err != nil {
 		return err
 	}
+	namespace, _, _ := strings.Cut(r.ctx.Pipeline, "/")
+	opened := r.config
+	if opened.Config, err = r.secrets.Expand(context.Background(), opened.Config, namespace, r.deps.Secret); err != nil {
+		return fmt.Errorf("cannot configure function %s: %w", r.config.Function, err)
+	}
 	r.startTrial()
-	err = r.guest.open(&r.setup, assets, r.hooks.imports)
+	err = r.guest.open(&r.setup, namespace, OpenRequest(opened, r.manifest, r.function, assets), r.hooks.imports)
 	if trap, ok := trapOf(err); ok && (r.ctx.Trial || r.canary) {
 		return r.blame("open function %s: %v", r.config.Function, trap)
 	}

@@ -162,9 +162,8 @@ func (r *runner) invoke(c causes) (result, error) {
 		r.hooks.calls.begin()
 	}
 	defer r.hooks.calls.end()
-	r.record(size)
-	fresh := g.fresh
-	out, took, err := g.call(&r.call, size)
+	entropy, fresh := r.record(size), g.fresh
+	out, took, err := g.call(&r.call, size, entropy)
 	if err := g.instance.BudgetError(); err != nil {
 		return result{}, err
 	}
@@ -177,7 +176,12 @@ func (r *runner) invoke(c causes) (result, error) {
 	case g.parked():
 		res.suspended, err = true, nil
 	case err != nil:
-		res.trapped, err = died(err)
+		if res.trapped, err = died(err); err == nil {
+			r.secrets.redact(&res.trapped.refusal)
+		}
+	case e.Status == abi.StatusFailed && g.instance.MemoryDenied() && (!fresh || r.call.CauseCount() > 1):
+		// Earlier causes may have filled the memory, so only a failure alone on a fresh instance counts.
+		res.trapped = &trapped{at: uint32(e.Consumed), refusal: *r.failed()}
 	case e.Status == abi.StatusFailed && e.Consumed == 0 && strings.HasPrefix(string(e.Text), outOfMemory):
 		return result{tooLarge: &refusal{reason: string(e.Text)}}, nil
 	default:
@@ -193,7 +197,7 @@ const outOfMemory = "out of memory"
 
 // failed is the guest's own word on why a cause failed.
 func (r *runner) failed() *refusal {
-	text := string(r.effects.Text)
+	text := r.secrets.Text(string(r.effects.Text))
 	if text == "" {
 		text = "the function rejected the record without a reason"
 	}

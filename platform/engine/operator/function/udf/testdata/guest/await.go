@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"fmt"
 	"time"
 
@@ -68,7 +69,7 @@ func init() {
 		case -1:
 			n = cachedRuns
 		case -2:
-			n = ctx.Now().UnixMicro() + time.Now().UnixMicro() + ctx.Rand().Int64N(1000)
+			n = ctx.Now().UnixMicro() + time.Now().UnixMicro() + ctx.Rand().Int64N(1000) + int64(rand.Text()[0]) + 100*int64(rand.Text()[0])
 		}
 		var err error
 		if !ok {
