@@ -27,6 +27,7 @@ type scenario struct {
 
 var scenarios = []scenario{
 	{"publish", "publishing throughput of Weir's client, with frames and with one record per message", runPublish},
+	{"acknowledged", "clients that each wait for one record, compared with the servers of -postgres and -nats", runAcknowledged},
 	{"flow", "topic to topic through one keyed operator: native, C and Go", runFlow},
 	{"kafka", "Kafka to Kafka through one keyed operator in C, compared with Flink (requires Java 17 and Maven)", runKafka},
 	{"meter", "metering overhead: the same flows with and without metering", runMeter},
@@ -75,7 +76,9 @@ type config struct {
 	// operator is the one that flows run; empty: each.
 	operator string
 	profile  string
-	duration time.Duration // of each run of the commits scenarios
+	duration time.Duration // of each run of the commits and acknowledged scenarios
+	// postgres and nats are the URLs of the peers in the scenario acknowledged.
+	postgres, nats string
 }
 
 func main() {
@@ -87,7 +90,9 @@ func main() {
 	flag.IntVar(&c.gigabytes, "gigabytes", 5, "state size in the restart scenario; requires four times as much disk space")
 	flag.IntVar(&c.pipelines, "pipelines", 1_000, "number of pipelines in the pipelines scenario")
 	flag.DurationVar(&c.interval, "interval", time.Second, "checkpoint interval in the pipelines scenario")
-	flag.DurationVar(&c.duration, "duration", 4*time.Second, "duration of each run of the commits scenarios")
+	flag.DurationVar(&c.duration, "duration", 4*time.Second, "duration of each run of the commits and acknowledged scenarios")
+	flag.StringVar(&c.postgres, "postgres", "", "URL of a scratch database for the acknowledged scenario; requires psql and pgbench")
+	flag.StringVar(&c.nats, "nats", "", "URL of a scratch NATS server with sync_interval: always for the acknowledged scenario")
 	flag.StringVar(&c.operator, "operator", "", "variant to run: native, c or go; disk or memory in the disk and restart scenarios; native or costly in the load scenario (default: all)")
 	flag.StringVar(&c.profile, "profile", "", "write a CPU profile of the flows to this file")
 	flag.Usage = func() {
