@@ -183,6 +183,12 @@ tasks:
     cmds:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run PowerCutsLoseNo -args -power-cut-three -power-cuts {{.CUTS | default 200}}
 
+  chaos:soak:
+    desc: 'Pause and kill three servers with tiered topics, stacked views and workflows (requires root): task chaos:soak TIME=1h'
+    env: {WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
+    cmds:
+      - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run ThreeServersSoak -args -soak {{.TIME | default "1h"}}
+
   chaos:versions:
     desc: 'Run the cluster chaos test with half of the workers at an earlier commit: task chaos:versions REV=HEAD~10'
     deps: ['guests:bench']

@@ -136,7 +136,7 @@ func (r *acknowledgedRun) openOneServer(seed uint64) {
 	w.setup.NATSClient = r.dial(setup.NATSURL())
 }
 
-func (r *acknowledgedRun) openThreeServers() {
+func (r *acknowledgedRun) openThreeServers() *Cluster {
 	dir := r.TempDir()
 	c, err := NewThreeServers(ClusterSetup{Binary: built.binary, Dir: dir, Slots: 4, BlobURL: "file://" + r.TempDir()})
 	r.must(errors.Join(err, os.Mkdir(c.diskDir(), 0o700)))
@@ -153,6 +153,7 @@ func (r *acknowledgedRun) openThreeServers() {
 	})
 	r.start()
 	r.dial(c.NATSURL, natsLogin(c.trust, c.Token)...)
+	return c
 }
 
 func (r *acknowledgedRun) dial(url string, login ...nats.Option) *nats.Conn {
