@@ -35,6 +35,7 @@ func natsGrant(view *catalog.State, token string, now time.Time) *embednats.Gran
 	if p.Role == catalog.RoleWorker || p.Role == catalog.RoleAdmin && p.Namespace == "" {
 		return g
 	}
+	g.Namespace = p.Namespace
 	g.Inbox = "_INBOX." + p.ID + "." // other inboxes receive the records of all namespaces
 	g.Publish, g.Subscribe = nil, []string{g.Inbox + ">"}
 	writes := p.Role == catalog.RoleDeploy || p.Role == catalog.RoleAdmin

@@ -15,6 +15,7 @@ const minPruneSize = 1024
 
 // Grant is what the holder of a token can do on the client port.
 type Grant struct {
+	Namespace          string   // shares the connections of the port with others; empty: all namespaces
 	User               string   // shown in the server log
 	Publish, Subscribe []string // subject patterns
 	Expires            time.Time
@@ -76,6 +77,10 @@ func (a *tokenAuth) Check(c server.ClientAuthentication) bool {
 	}
 	grant := a.authorize(token)
 	if known := a.clients[id]; grant == nil || known != nil && known.token != token {
+		return false
+	}
+	if !a.port.login(relay, grant.Namespace) {
+		a.disconnect(id)
 		return false
 	}
 	user := grant.user()

@@ -1,6 +1,7 @@
 package embednats
 
 import (
+	"container/list"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -44,10 +45,13 @@ type clientPort struct {
 	stop       context.CancelFunc
 	running    sync.WaitGroup
 
-	mu      sync.Mutex // guards the following fields, and relay.id, held and heldSince
+	mu      sync.Mutex // guards the following fields, and those of relays that say so
 	relays  map[*relay]bool
 	byID    map[uint64]*relay
 	transit int64 // the sum of relay.held
+	// anonymous has the relays that require a token and have not presented one, oldest first.
+	anonymous  list.List
+	namespaces map[string]int // the number of the other relays that require a token
 }
 
 func newClientPort(o Options, pipe func() (net.Conn, error), log *slog.Logger) *clientPort {
@@ -55,7 +59,7 @@ func newClientPort(o Options, pipe func() (net.Conn, error), log *slog.Logger) *
 	return &clientPort{
 		pipe: pipe, tls: o.TLS, tokens: o.RequireTokens, isOwner: o.IsOwner, memory: o.Memory, log: log, stall: stallTimeout,
 		maxClients: int(min(max(share/clientBytes, minClients), maxClients)), maxTransit: max(share, minTransitBytes),
-		relays: map[*relay]bool{}, byID: map[uint64]*relay{},
+		relays: map[*relay]bool{}, byID: map[uint64]*relay{}, namespaces: map[string]int{},
 	}
 }
 
@@ -101,7 +105,7 @@ func (p *clientPort) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	defer p.remove(r)
-	if err := r.run(ctx); errors.Is(err, errSlowClient) {
+	if err := r.run(ctx); errors.Is(err, errSlowClient) || errors.Is(err, errNamespaceFull) {
 		p.log.Warn("closed the connection of a NATS client", "client", conn.RemoteAddr().String(), "error", err)
 	} else {
 		p.log.Debug("a NATS client has disconnected", "client", conn.RemoteAddr().String(), "error", err)
@@ -111,10 +115,12 @@ func (p *clientPort) serve(ctx context.Context, conn net.Conn) {
 func (p *clientPort) add(r *relay) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.relays) >= p.maxClients {
+	if len(p.relays) >= p.maxClients && !p.makeRoom() {
 		return false
 	}
-	p.relays[r] = true
+	if p.relays[r] = true; r.granted != nil {
+		r.anonymous = p.anonymous.PushBack(r)
+	}
 	p.memory.Charge(clientBytes)
 	return true
 }
@@ -123,7 +129,9 @@ func (p *clientPort) add(r *relay) bool {
 func (p *clientPort) identify(r *relay, id uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r.id, p.byID[id] = id, r
+	if p.relays[r] {
+		r.id, p.byID[id] = id, r
+	}
 }
 
 // relay returns the relay of a client, or nil if the client has not connected through this port.
@@ -143,6 +151,7 @@ func (p *clientPort) drop(r *relay) {
 	if p.relays[r] {
 		delete(p.relays, r)
 		delete(p.byID, r.id)
+		p.logout(r)
 		p.transit -= r.held
 		p.memory.Release(r.held + clientBytes)
 	}

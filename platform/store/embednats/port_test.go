@@ -211,3 +211,35 @@ func TestAClientOfThePortIsNeverTakenForThisProcess(t *testing.T) {
 		}
 	}
 }
+
+func TestNeitherANamespaceNorAnonymousClientsTakeAllConnections(t *testing.T) {
+	const limit = 16
+	s := start(t, Options{Listen: "127.0.0.1:0", RequireTokens: true})
+	s.SetAuthorizer(func(token string) *Grant { return &Grant{Namespace: token} })
+	s.port.mu.Lock()
+	s.port.maxClients = limit
+	s.port.mu.Unlock()
+	for _, c := range []struct {
+		namespace string
+		want      int
+	}{{"first", 8}, {"second", 4}, {"third", 2}} {
+		for range limit {
+			silent, err := net.Dial("tcp", s.port.listener.Addr().String())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer silent.Close()
+			bufio.NewReader(silent).ReadString('\n')
+		}
+		connected := 0
+		for range limit {
+			if nc, err := nats.Connect(s.URL(), nats.Token(c.namespace), nats.NoReconnect(), nats.Timeout(time.Minute)); err == nil {
+				defer nc.Close()
+				connected++
+			}
+		}
+		if connected != c.want {
+			t.Errorf("namespace %s has %d connections, want %d", c.namespace, connected, c.want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package embednats
 import (
 	"bufio"
 	"bytes"
+	"container/list"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -44,7 +45,10 @@ type relay struct {
 	// granted receives the inbox of the client's grant. It is nil if the client requires no token.
 	granted chan string
 
+	// The port's lock guards these fields.
 	id        uint64
+	anonymous *list.Element
+	namespace string
 	held      int64 // the bytes in transit
 	heldSince time.Time
 
