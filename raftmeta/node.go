@@ -24,6 +24,7 @@ type Node struct {
 	raft      *raft.Raft
 	machine   *machine
 	store     *logStore
+	images    raft.SnapshotStore
 	transport raft.Transport
 	contact   contact
 	met       atomic.Bool  // whether Ready has found a leader
@@ -80,6 +81,7 @@ func (n *Node) start() error {
 	if err != nil {
 		return err
 	}
+	n.images = images
 	if err := restore(images, n.machine, n.store.store); err != nil {
 		return err
 	}

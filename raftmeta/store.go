@@ -42,7 +42,14 @@ type store struct {
 const recordHead = 25
 
 func openStore(path string) (*store, error) {
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, FreelistType: bbolt.FreelistMapType})
+	if err := checkDatabaseFile(path); err != nil {
+		return nil, fmt.Errorf("cannot open the Raft log %s: %w", path, err)
+	}
+	var db *bbolt.DB
+	err := catchCorruption(func() (err error) {
+		db, err = bbolt.Open(path, 0o600, &bbolt.Options{Timeout: lockTimeout, FreelistType: bbolt.FreelistMapType})
+		return err
+	})
 	if errors.Is(err, bolterrors.ErrTimeout) {
 		return nil, fmt.Errorf("cannot open the Raft log %s: %w: another weir server uses this directory; stop it or choose another --data-dir", path, err)
 	}
@@ -50,27 +57,44 @@ func openStore(path string) (*store, error) {
 		return nil, fmt.Errorf("cannot open the Raft log %s: %w: %w", path, ErrDamaged, err)
 	}
 	s := &store{db: db, path: path}
-	err = db.Update(func(tx *bbolt.Tx) error {
-		if _, err := tx.CreateBucketIfNotExists(bucketLog); err != nil {
+	err = catchCorruption(func() error {
+		if err := db.Update(createBuckets); err != nil {
 			return err
 		}
-		_, err := tx.CreateBucketIfNotExists(bucketStable)
-		return err
+		return s.verify()
 	})
-	if err == nil {
-		err = s.verify()
-	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot open the Raft log %s: %w", path, err), db.Close())
 	}
 	return s, nil
 }
 
+// createBuckets accepts only a new database, or one with both buckets. Otherwise a corrupt name would hide the log.
+func createBuckets(tx *bbolt.Tx) error {
+	if name, _ := tx.Cursor().First(); name != nil {
+		if tx.Bucket(bucketLog) == nil || tx.Bucket(bucketStable) == nil {
+			return fmt.Errorf("%w: a bucket is missing; restore a backup", ErrDamaged)
+		}
+		return nil
+	}
+	_, err := tx.CreateBucket(bucketLog)
+	if err == nil {
+		_, err = tx.CreateBucket(bucketStable)
+	}
+	return err
+}
+
 // verify reads the whole log once. Raft panics on an entry that it cannot read
 // later, so a damaged one is refused here, by its index. Whether a gap is damage,
 // the image decides.
-func (s *store) verify() error {
-	return s.db.View(func(tx *bbolt.Tx) error {
+func (s *store) verify() (err error) {
+	s.tail, err = s.scan()
+	return err
+}
+
+// scan returns the entry from which on the log has no gap.
+func (s *store) scan() (tail uint64, err error) {
+	err = s.db.View(func(tx *bbolt.Tx) error {
 		c := tx.Bucket(bucketLog).Cursor()
 		var last uint64
 		for k, v := c.First(); k != nil; k, v = c.Next() {
@@ -79,7 +103,7 @@ func (s *store) verify() error {
 			}
 			index := binary.BigEndian.Uint64(k)
 			if last == 0 || index != last+1 {
-				s.tail = index
+				tail = index
 			}
 			last = index
 			if err := decodeRecord(index, v, new(raft.Log)); err != nil {
@@ -88,6 +112,7 @@ func (s *store) verify() error {
 		}
 		return nil
 	})
+	return tail, err
 }
 
 // follow removes what an image has overtaken. A follower stores the image that its
