@@ -60,6 +60,10 @@ func (l *leftovers) sweep(ctx context.Context, view *catalog.State) error {
 		l.count = count
 		return nil
 	}
+	// A leader that resumes after a pause has not seen what its successor has committed.
+	if err := l.server.node.Barrier(ctx); err != nil {
+		return err
+	}
 	deleted := l.server.deletedUIDs(view)
 	found, err := l.server.inventory(ctx)
 	if err != nil {
@@ -75,7 +79,7 @@ func (l *leftovers) sweep(ctx context.Context, view *catalog.State) error {
 		case now.Sub(first) < leftoverAge:
 			since[name] = first
 		case strings.HasPrefix(name, snapshot.SavepointPrefix):
-			err = l.server.blobs.Delete(ctx, name)
+			err = l.server.deleteUnusedManifest(ctx, name)
 		default:
 			err = l.server.sweepGone(ctx, l.server.node.View(), name)
 		}
@@ -108,6 +112,19 @@ func (l *leftovers) forget(ctx context.Context, clean map[string]bool, now time.
 
 func savepointName(sp *catalog.Savepoint) string {
 	return snapshot.SavepointName(sp.UID, sp.Checkpoint, snapshot.Digest(sp.Manifest))
+}
+
+// deleteUnusedManifest checks the catalog again, because a new savepoint of the same checkpoint has the same manifest.
+func (s *process) deleteUnusedManifest(ctx context.Context, name string) error {
+	if err := s.node.Barrier(ctx); err != nil {
+		return err
+	}
+	for sp := range s.node.View().Savepoints() {
+		if savepointName(sp) == name {
+			return nil
+		}
+	}
+	return s.blobs.Delete(ctx, name)
 }
 
 // savedManifests reads the manifests of the savepoints whose files stand below a uid.

@@ -63,6 +63,10 @@ const discardFor = 100 * time.Millisecond
 func (s *Service) discard(ctx context.Context, names []string) (deleted, rest []string, err error) {
 	s.naming.Lock()
 	defer s.naming.Unlock()
+	// The objects are named by their content, so a successor of this leader may have started to use them again.
+	if err := s.Options.Node.Barrier(ctx); err != nil {
+		return nil, names, err
+	}
 	named := s.named()
 	for start := time.Now(); len(names) > 0 && (len(deleted) == 0 || time.Since(start) < discardFor); names = names[1:] {
 		if name := names[0]; !named[name] {
