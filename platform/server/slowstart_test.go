@@ -32,11 +32,13 @@ func TestAServerStartsAlthoughItsTopicsTakeLongToOpen(t *testing.T) {
 	_, err = js.Publish(t.Context(), "S", nil)
 	check(errors.Join(err, s.Close()))
 
-	// NATS blocks while it reads the stream's index from a pipe.
+	// The server blocks while it opens the stream's index from a pipe.
 	index := filepath.Join(o.DataDir, "nats/jetstream/$G/streams/S/msgs/index.db")
 	check(errors.Join(os.Remove(index), syscall.Mkfifo(index, 0o600)))
 	released := make(chan error, 1)
-	time.AfterFunc(startLimit+time.Second, func() { released <- os.WriteFile(index, nil, 0o600) })
+	time.AfterFunc(startLimit+time.Second, func() {
+		released <- errors.Join(os.Rename(index, index+".pipe"), os.WriteFile(index+".pipe", nil, 0o600), os.Remove(index+".pipe"))
+	})
 	s, err = launch(t.Context(), o)
 	check(errors.Join(err, <-released))
 	check(s.Close())

@@ -53,6 +53,8 @@ type memberStatus struct {
 	MetaSnapshot uint64 `json:"meta_snapshot,omitempty"`
 }
 
+func (m memberStatus) serverName() string { return m.Name }
+
 func (s *Server) raftGroups() map[string]server.RaftzGroup {
 	groups := map[string]server.RaftzGroup{}
 	for _, account := range []string{server.DEFAULT_SYSTEM_ACCOUNT, server.DEFAULT_GLOBAL_ACCOUNT} {
@@ -70,11 +72,12 @@ func (s *Server) memberStatus(c *Cluster) memberStatus {
 	complete := s.hasMetadata() // checked first, because the metadata creates the other groups
 	groups := s.raftGroups()
 	if meta, ok := groups[metaGroup]; ok && meta.PIndex == 0 {
+		status.Starting = len(groups) > 1 // its metadata is being repaired
 		return status
 	}
 	status.MetaSnapshot = max(groups[metaGroup].WAL.FirstSeq, 1) - 1
 	end, open := c.CatalogEnd()
-	status.Starting, status.Logs = !open || !complete, map[string]LogEnd{catalogGroup: end}
+	status.Starting, status.Logs = !open || !complete || s.guard.leaving.Load(), map[string]LogEnd{catalogGroup: end}
 	for name, group := range groups {
 		if group.Size >= ClusterSize || name == metaGroup { // a smaller group commits only on all its members
 			status.Logs[name] = LogEnd{group.PTerm, group.PIndex}
@@ -84,11 +87,7 @@ func (s *Server) memberStatus(c *Cluster) memberStatus {
 }
 
 func serveStatus(nc *nats.Conn, status func() memberStatus) error {
-	_, err := nc.Subscribe(statusSubject, func(m *nats.Msg) {
-		if data, err := json.Marshal(status()); err == nil {
-			_ = m.Respond(data) // the request is repeated
-		}
-	})
+	_, err := nc.Subscribe(statusSubject, func(m *nats.Msg) { respond(m, status()) })
 	return err
 }
 
@@ -100,7 +99,7 @@ type admission map[string]LogEnd
 func (targets admission) check(a, b memberStatus) (reason error) {
 	for _, pair := range [][2]memberStatus{{a, b}, {b, a}} {
 		one, other := pair[0], pair[1]
-		if len(one.Logs) > 0 && len(other.Logs) == 0 {
+		if len(one.Logs) > 0 && len(other.Logs) == 0 && !other.Starting {
 			return fmt.Errorf("only server %q has data; if two disks were lost, restore a backup to a new cluster", one.Name)
 		}
 		if one.Starting {
@@ -129,33 +128,59 @@ func (targets admission) allowsEmptyReplica(a, b memberStatus) bool {
 
 // poll requests the status of the other servers, and checks it.
 func (targets admission) poll(nc *nats.Conn, self string) error {
-	replies, err := nc.SubscribeSync(nc.NewInbox())
+	others, err := gather[memberStatus](nc, statusSubject, self)
 	if err != nil {
 		return err
-	}
-	defer func() { _ = replies.Unsubscribe() }() // fails only on a closed connection
-	if err := nc.PublishRequest(statusSubject, replies.Subject, nil); err != nil {
-		return err
-	}
-	var others []memberStatus
-	for len(others) < ClusterSize-1 {
-		m, err := replies.NextMsg(statusTimeout)
-		if err != nil {
-			return fmt.Errorf("%d of the other %d servers responded; start them, and check --nats-peers, --node-id and the certificates", len(others), ClusterSize-1)
-		}
-		var status memberStatus
-		if err := json.Unmarshal(m.Data, &status); err != nil {
-			return fmt.Errorf("invalid server status: %w", err)
-		}
-		if status.Name != self && (len(others) == 0 || others[0].Name != status.Name) {
-			others = append(others, status)
-		}
 	}
 	return targets.check(others[0], others[1])
 }
 
+// gather returns the replies of the other servers to a request, and an error unless both have replied.
+func gather[T interface{ serverName() string }](nc *nats.Conn, subject, self string) (others []T, err error) {
+	replies, err := nc.SubscribeSync(nc.NewInbox())
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = replies.Unsubscribe() }() // fails only on a closed connection
+	if err := nc.PublishRequest(subject, replies.Subject, nil); err != nil {
+		return nil, err
+	}
+	for len(others) < ClusterSize-1 {
+		m, err := replies.NextMsg(statusTimeout)
+		if err != nil {
+			return others, fmt.Errorf("%d of the other %d servers responded; start them, and check --nats-peers, --node-id and the certificates", len(others), ClusterSize-1)
+		}
+		var reply T
+		if err := json.Unmarshal(m.Data, &reply); err != nil {
+			return others, fmt.Errorf("invalid server status: %w", err)
+		}
+		if reply.serverName() != self && (len(others) == 0 || others[0].serverName() != reply.serverName()) {
+			others = append(others, reply)
+		}
+	}
+	return others, nil
+}
+
 // awaitAdmission waits until a server with an empty directory can safely vote.
 func awaitAdmission(ctx context.Context, o Options) error {
+	return observe(ctx, o, memberStatus{Name: o.Name}, func(nc *nats.Conn) error {
+		targets := admission{}
+		return awaitPeers(ctx, newLogger(o.Log), "this server has an empty data directory, and waits for both other servers before it joins", func() error {
+			return targets.poll(nc, o.Name)
+		})
+	})
+}
+
+// AwaitAdmission waits until a running server can safely continue with an empty catalog. Its catalog must not be open.
+func (s *Server) AwaitAdmission(ctx context.Context) error {
+	targets := admission{}
+	return awaitPeers(ctx, s.guard.log, "this server has no usable catalog, and waits for both other servers before it copies the catalog", func() error {
+		return targets.poll(s.disk, s.server.Name())
+	})
+}
+
+// observe calls use with a connection to a temporary server that joins the cluster without JetStream, and reports a status.
+func observe(ctx context.Context, o Options, status memberStatus, use func(*nats.Conn) error) error {
 	opts := &server.Options{
 		ServerName: o.Name, JetStream: true, MaxPayload: MaxPayloadBytes, DontListen: true, NoSigs: true, AuthTimeout: handshakeTimeout.Seconds(),
 	}
@@ -180,13 +205,17 @@ func awaitAdmission(ctx context.Context, o Options) error {
 		return err
 	}
 	defer nc.Close()
-	if err := serveStatus(nc, func() memberStatus { return memberStatus{Name: o.Name} }); err != nil {
+	if err := serveStatus(nc, func() memberStatus { return status }); err != nil {
 		return err
 	}
-	var warned time.Time
-	for targets := (admission{}); ; {
+	return use(nc)
+}
+
+// awaitPeers repeats check until it returns nil, and logs a warning meanwhile.
+func awaitPeers(ctx context.Context, log *logger, warning string, check func() error) error {
+	for warned := (time.Time{}); ; {
 		backoff.Sleep(ctx, statusPause)
-		reason := targets.poll(nc, o.Name)
+		reason := check()
 		switch {
 		case ctx.Err() != nil:
 			return errors.Join(context.Cause(ctx), reason)
@@ -194,7 +223,7 @@ func awaitAdmission(ctx context.Context, o Options) error {
 			return nil
 		case time.Since(warned) > admissionWarnEvery:
 			warned = time.Now()
-			log.log.Warn("this server has an empty data directory, and waits for both other servers before it joins", "reason", reason)
+			log.log.Warn(warning, "reason", reason)
 		}
 	}
 }

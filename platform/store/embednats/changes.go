@@ -250,7 +250,7 @@ func (s *syncer) read(f *folder) bool {
 		entries, err = os.ReadDir(f.path)
 	}
 	switch {
-	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, fs.ErrPermission): // JetStream cannot use it either
+	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) || errors.Is(err, fs.ErrPermission) || err != nil && s.offline(f.path): // JetStream cannot use it either
 		again := len(f.names) > 0
 		*f = folder{path: f.path}
 		return again

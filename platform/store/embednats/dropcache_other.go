@@ -2,7 +2,14 @@
 
 package embednats
 
-import "os"
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
 
 // dropCache does nothing, because other kernels invalidate or keep rewriting the pages of a failed write.
 func dropCache(*os.File) error { return nil }
+
+// syncWithoutOpening syncs all file systems, which includes the files that cannot be opened.
+func syncWithoutOpening(string) { _ = unix.Sync() }

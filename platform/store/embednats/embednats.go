@@ -115,6 +115,7 @@ type Server struct {
 	auth       *tokenAuth
 	port       *clientPort
 	early      bool // see Options.AcknowledgeEarly
+	guard      *storeGuard
 	recovery   *recovery
 	stop       context.CancelFunc // of the recovery and the background goroutines
 	background sync.WaitGroup
@@ -152,22 +153,27 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if err := replayJournal(opts.StoreDir, log.log); err != nil {
 		return nil, fmt.Errorf("cannot replay the stream journal in %s: %w", o.DataDir, err)
 	}
-	if o.Cluster == nil {
-		streamindex.Restore(opts.StoreDir, log.log)
-	}
-	s.Start()
 	out.server, out.mappings, out.auth = s, mapped, auth
-	if err := awaitReady(ctx, s, log, true); err != nil {
+	out.guard = newStoreGuard(s, opts.StoreDir, o, log)
+	out.recovery = newRecovery(out.guard, opts)
+	start := func() error {
+		s.Start()
+		return awaitReady(ctx, s, log, true)
+	}
+	if err := out.guard.open(ctx, start, out.recovery.enable); err != nil {
 		out.Close()
 		return nil, fmt.Errorf("cannot start the embedded NATS server in %s: %w", o.DataDir, err)
 	}
 	if o.Cluster == nil {
 		syncing, stop := context.WithCancel(context.Background())
-		out.stopSyncer, out.syncer = stop, startSyncer(syncing, opts.StoreDir, cmp.Or(o.SyncInterval, DefaultSyncInterval), o.UseJournal, log.unsynced)
+		out.stopSyncer, out.syncer = stop, startSyncer(syncing, opts.StoreDir, cmp.Or(o.SyncInterval, DefaultSyncInterval), o.UseJournal, out.guard.isOffline, log.unsynced)
 	}
 	watching, stop := context.WithCancel(context.Background())
-	out.stop, out.recovery = stop, startRecovery(watching, s, opts, o.MaxStoreBytes > 0, log)
-	if err := out.answerDisk(o.Cluster != nil); err != nil {
+	out.stop = stop
+	if err = out.answerDisk(o.Cluster != nil); err == nil {
+		err = out.watchStores(watching)
+	}
+	if err != nil {
 		out.Close()
 		return nil, err
 	}
@@ -184,6 +190,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		out.background.Go(func() {
 			var once sync.Once
 			keepNewBlocksWriteThrough(watching, opts.StoreDir, func(err error) {
+				log.checkErrors(err)
 				once.Do(func() {
 					log.log.Warn("cannot control synchronous writes to new message blocks; writes can be slow, or a power failure can damage a stream that was just purged", "error", err)
 				})
@@ -294,9 +301,8 @@ func (s *Server) Close() {
 	if s.disk != nil {
 		s.disk.Close()
 	}
-	if s.recovery != nil {
+	if s.stop != nil {
 		s.stop()
-		<-s.recovery.done
 		s.background.Wait()
 	}
 	s.server.Shutdown()
@@ -305,4 +311,5 @@ func (s *Server) Close() {
 		s.stopSyncer()
 		<-s.syncer.done
 	}
+	s.recordShutdown()
 }

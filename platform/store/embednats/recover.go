@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -32,33 +31,25 @@ const (
 	probeName  = ".weir-probe"
 )
 
-// markedLine is in the server's notice that a stream has taken a write error. From
-// then on that stream refuses every message, for as long as it stays open. There
-// is no other sign but publications without an answer; a test holds the line
-// against the server.
-const markedLine = "critical write error: "
-
-// recovery starts JetStream again when a stream was marked with a write error, or
+// recovery starts JetStream again after a write error, when a stream is damaged, or when
 // JetStream has turned itself off. Connections stay: publishers find no
 // responders for a moment, as with any restart of a server.
 type recovery struct {
 	server *server.Server
 	config server.JetStreamConfig // with which it is started anew
 	fixed  bool                   // somebody has said how much streams may take
+	guard  *storeGuard
 	log    *logger
-	done   chan struct{} // closed when the goroutine has ended
 
 	mu    sync.Mutex // guards what follows
 	why   string     // empty: streams take messages
 	since time.Time
 }
 
-func startRecovery(ctx context.Context, s *server.Server, o *server.Options, fixed bool, log *logger) *recovery {
-	r := &recovery{server: s, fixed: fixed, log: log, done: make(chan struct{}), config: server.JetStreamConfig{
+func newRecovery(g *storeGuard, o *server.Options) *recovery {
+	return &recovery{server: g.server, fixed: g.options.MaxStoreBytes > 0, guard: g, log: g.log, config: server.JetStreamConfig{
 		StoreDir: o.StoreDir, SyncInterval: o.SyncInterval, SyncAlways: o.SyncAlways, MaxStore: o.JetStreamMaxStore, Strict: !o.NoJetStreamStrict,
 	}}
-	go r.run(ctx)
-	return r
 }
 
 // trouble says why streams refuse messages; empty if they do not.
@@ -91,7 +82,6 @@ func (r *recovery) set(why string) {
 }
 
 func (r *recovery) run(ctx context.Context) {
-	defer close(r.done)
 	watch := time.NewTicker(watchEvery)
 	defer watch.Stop()
 	pause, last := firstRecovery, time.Time{}
@@ -99,6 +89,15 @@ func (r *recovery) run(ctx context.Context) {
 		select {
 		case why := <-r.log.marked:
 			r.set(why)
+		case <-r.guard.found:
+			if stop, err := r.guard.mayStop(ctx); !stop {
+				if err != nil && ctx.Err() == nil {
+					r.log.log.Error("cannot repair a damaged stream", "error", err)
+				}
+				continue
+			}
+			r.set("a stream is damaged")
+			last = time.Time{}
 		case <-watch.C:
 			switch {
 			case !r.server.JetStreamEnabled():
@@ -120,10 +119,16 @@ func (r *recovery) run(ctx context.Context) {
 			case <-ctx.Done():
 				return
 			}
+			if r.log.err() != nil { // a restart would read the pages that the failed fsync has not stored
+				return
+			}
 			err := probe(r.config.StoreDir)
 			if err == nil {
 				pause = min(2*pause, longestRecovery)
-				err = r.again()
+				if err = r.again(ctx); err != nil && ctx.Err() == nil {
+					r.set(err.Error())
+					r.log.log.Error("cannot restart JetStream; retrying", "error", err)
+				}
 			} else { // looking costs little, and whoever makes room waits for it
 				pause = min(pause, lookEvery)
 			}
@@ -139,7 +144,7 @@ func (r *recovery) run(ctx context.Context) {
 
 // again starts JetStream anew: streams are read from their
 // files, and hold all that was acknowledged.
-func (r *recovery) again() error {
+func (r *recovery) again(ctx context.Context) error {
 	done, err := r.say()
 	if err != nil {
 		return err
@@ -155,15 +160,24 @@ func (r *recovery) again() error {
 			drained = true
 		}
 	}
-	config := r.config
-	if !r.fixed {
-		config.MaxStore = room(config.StoreDir)
-	}
-	if err := r.server.EnableJetStream(&config); err != nil {
+	r.log.writeFailed.Store(false)
+	defer r.guard.leaving.Store(false)
+	if err := r.guard.open(ctx, r.enable, r.enable); err != nil {
 		return fmt.Errorf("start JetStream: %w", err)
 	}
 	r.log.log.Warn("JetStream was restarted, and streams are accepting messages again", "after", time.Since(r.began()).Round(time.Millisecond))
 	return nil
+}
+
+func (r *recovery) enable() error {
+	config := r.config
+	if !r.fixed {
+		config.MaxStore = room(config.StoreDir)
+	}
+	if err := r.log.err(); err != nil {
+		return err
+	}
+	return r.server.EnableJetStream(&config)
 }
 
 // say tells clients meanwhile that streams are not gone.
@@ -194,6 +208,3 @@ func probe(dir string) (err error) {
 	_, err = f.Write(make([]byte, probeBytes))
 	return errors.Join(err, f.Sync(), f.Close())
 }
-
-// marks finds a stream's mark in a line of the server.
-func marks(line string) bool { return strings.Contains(line, markedLine) }

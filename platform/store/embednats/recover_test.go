@@ -52,7 +52,7 @@ func TestRecoveringStreamsAreNotReportedAsMissing(t *testing.T) {
 	for range 20 {
 		// As in production, restarts are apart: NATS panics if JetStream stops before its API goroutines have started.
 		time.Sleep(firstRecovery / 10)
-		if err := s.recovery.again(); err != nil {
+		if err := s.recovery.again(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

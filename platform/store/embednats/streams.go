@@ -14,8 +14,10 @@ type Stream struct {
 
 // Streams returns the state of all streams by name. It is about 100 times cheaper than one request
 // per stream.
-func (s *Server) Streams() (map[string]Stream, error) {
-	detail, err := s.server.JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Config: true})
+func (s *Server) Streams() (map[string]Stream, error) { return streamProgress(s.server) }
+
+func streamProgress(s *server.Server) (map[string]Stream, error) {
+	detail, err := s.JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Config: true})
 	if err != nil {
 		return nil, fmt.Errorf("list streams: %w", err)
 	}

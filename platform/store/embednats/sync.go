@@ -58,9 +58,10 @@ type syncer struct {
 	told      time.Time          // when it was said last that the disk does not sync
 	failed    func(error)
 	sync      func(path string) error
-	done      chan struct{} // closed when the last round is over
-	wanted    chan struct{} // somebody waits for a round
-	urgent    chan struct{} // a client waits for an acknowledgement
+	offline   func(path string) bool // reports whether JetStream has closed the file's stream because of damage
+	done      chan struct{}          // closed when the last round is over
+	wanted    chan struct{}          // somebody waits for a round
+	urgent    chan struct{}          // a client waits for an acknowledgement
 	exposed   exposure
 	journal   streamJournal
 	blocks    openBlocks
@@ -78,9 +79,9 @@ type syncer struct {
 
 // startSyncer syncs until ctx ends, and then once more. What is written is on the disk
 // after the interval, or after twice what a sync takes if that is longer.
-func startSyncer(ctx context.Context, storeDir string, interval time.Duration, useJournal func() bool, failed func(error)) *syncer {
+func startSyncer(ctx context.Context, storeDir string, interval time.Duration, useJournal func() bool, offline func(string) bool, failed func(error)) *syncer {
 	s := newSyncer(storeDir, failed)
-	s.journal.enabled = useJournal
+	s.journal.enabled, s.offline = useJournal, offline
 	go s.run(ctx, interval)
 	return s
 }
@@ -89,7 +90,7 @@ func newSyncer(storeDir string, failed func(error)) *syncer {
 	return &syncer{
 		accounts: folder{path: filepath.Join(storeDir, "jetstream")}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
 		again: []string{storeDir, filepath.Dir(storeDir)}, since: time.Now().Add(-settled), failed: failed, sync: syncFile, done: make(chan struct{}), wanted: make(chan struct{}, 1),
-		urgent: make(chan struct{}, 1),
+		urgent: make(chan struct{}, 1), offline: func(string) bool { return false },
 		broken: make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile}, blocks: newOpenBlocks(), filled: map[string]bool{},
 	}
 }
@@ -254,7 +255,10 @@ func (s *syncer) syncFiles(paths []string) {
 	paths = slices.Compact(paths)
 	errs := s.syncAll(paths)
 	for i, err := range errs {
-		if err != nil {
+		if err != nil && !errors.Is(err, errSyncFailed) && s.offline(paths[i]) { // it must not delay the other streams permanently
+			syncWithoutOpening(s.journal.dir)
+			errs[i] = nil
+		} else if err != nil {
 			s.again = append(s.again, paths[i])
 		} else {
 			s.journal.cancel(paths[i])

@@ -81,22 +81,3 @@ func (s *syncer) wait(ctx context.Context, round <-chan struct{}) error {
 	}
 	return fmt.Errorf("cannot sync the embedded NATS server: %w", context.Cause(ctx))
 }
-
-// Failed returns a channel that is closed when an fsync has failed. The process must then exit with Err, so that the
-// next one reads the streams from the disk.
-func (s *Server) Failed() <-chan struct{} {
-	if s.syncer == nil {
-		return nil
-	}
-	return s.syncer.broken
-}
-
-// Err returns the failure that closed Failed, or nil.
-func (s *Server) Err() error {
-	select {
-	case <-s.Failed():
-		return s.syncer.failure
-	default:
-		return nil
-	}
-}

@@ -47,6 +47,9 @@ func keepNewBlocksWriteThrough(ctx context.Context, storeDir string, warn func(e
 		warn(fmt.Errorf("start inotify: %w", err))
 		return
 	}
+	if err := checkInheritance(storeDir); err != nil {
+		warn(err)
+	}
 	events := os.NewFile(uintptr(fd), "inotify")
 	defer events.Close()
 	defer context.AfterFunc(ctx, func() { _ = events.SetReadDeadline(time.Now()) })()
@@ -74,6 +77,38 @@ func keepNewBlocksWriteThrough(ctx context.Context, storeDir string, warn func(e
 			failure = w.handle(buffer[:n])
 		}
 	}
+}
+
+// checkInheritance returns an error unless a new file inherits the attribute. Btrfs accepts it, but does not pass it on.
+func checkInheritance(storeDir string) error {
+	path := filepath.Join(storeDir, ".weir-attribute-probe")
+	defer os.RemoveAll(path)
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if err := unix.IoctlSetPointerInt(int(dir.Fd()), unix.FS_IOC_SETFLAGS, int(attributesOf(dir)|syncAttribute)); err != nil {
+		return fmt.Errorf("set the attributes of %s: %w; use ext4 or XFS", path, err)
+	}
+	f, err := os.CreateTemp(path, "")
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if attributesOf(f)&syncAttribute == 0 {
+		return fmt.Errorf("new files in %s do not inherit the attribute S; use ext4 or XFS", storeDir)
+	}
+	return nil
+}
+
+// attributesOf returns 0 if the file system has no attributes.
+func attributesOf(f *os.File) uint32 {
+	attributes, _ := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS)
+	return attributes
 }
 
 // blockWatcher watches the directories along blockPath, and the blocks without messages.

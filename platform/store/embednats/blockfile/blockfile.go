@@ -49,3 +49,17 @@ func FirstSequence(path string) (uint64, error) {
 	}
 	return 0, nil
 }
+
+// LastChecksum returns the last bytes of a block, by which NATS recognizes an outdated index.
+func LastChecksum(path string) (checksum [ChecksumBytes]byte, err error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return checksum, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err == nil && info.Size() >= ChecksumBytes {
+		_, err = f.ReadAt(checksum[:], info.Size()-ChecksumBytes)
+	}
+	return checksum, err
+}

@@ -1,32 +1,16 @@
 package streamindex
 
 import (
-	"bytes"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"hash"
 	"io"
 	"os"
 	"slices"
 
-	"github.com/minio/highwayhash"
-
 	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
-// A block is a sequence of little-endian records. The header length is present if the top bit of the length is set. The
-// checksum covers everything but the three lengths.
-//
-//	| length 4 | sequence 8 | time 8 | subject length 2 | subject | header length 4 | headers and payload | checksum 8 |
-const (
-	prefixBytes    = 22
-	checksumBytes  = 8
-	maxRecordBytes = 32 << 20
-
-	hasHeaders = 1 << 31 // in the length
-)
+const checksumBytes = blockfile.ChecksumBytes
 
 // A read covers the next readAheadBytes, unless the previous record was so large that its payload is better skipped.
 const (
@@ -37,16 +21,6 @@ const (
 
 // errUnsupported means that a block is empty or damaged, or that its sequences are not consecutive.
 var errUnsupported = errors.New("the block is not a series of consecutive messages")
-
-// newHash returns NATS's checksum function for a stream's or a block's name.
-func newHash(name string) hash.Hash64 {
-	key := sha256.Sum256([]byte(name))
-	h, err := highwayhash.New64(key[:])
-	if err != nil {
-		panic(err) // the key has the required size
-	}
-	return h
-}
 
 // scanBlock returns the summary of a block. Unless verify is set, it reads neither payloads nor checksums.
 func (s stream) scanBlock(n uint64, verify bool) (*summary, error) {
@@ -61,7 +35,7 @@ func (s stream) scanBlock(n uint64, verify bool) (*summary, error) {
 	}
 	scan := blockScan{file: f, size: info.Size()}
 	if verify {
-		scan.hash = newHash(fmt.Sprintf("%s-%d", s.name(), n))
+		scan.hash = blockfile.BlockHash(s.name(), n)
 	}
 	sum, err := scan.run()
 	sum.version = versionOf(info)
@@ -82,13 +56,12 @@ func (b *blockScan) run() (*summary, error) {
 	sum, subjects := new(summary), map[string]int{}
 	b.ahead = leastReadBytes
 	for at := int64(0); at < b.size; {
-		record, length, err := b.record(at)
+		record, err := b.record(at)
 		if err != nil {
 			return new(summary), err
 		}
+		length, m, subject := record.Length(), message{record.Sequence(), record.Time()}, record[blockfile.PrefixBytes:record.SubjectEnd()]
 		at += int64(length)
-		m := message{binary.LittleEndian.Uint64(record[4:]), int64(binary.LittleEndian.Uint64(record[12:]))}
-		subject := subjectOf(record)
 		switch {
 		case m.sequence&blockfile.Tombstone != 0:
 			sum.tombstone = max(sum.tombstone, m.sequence&^blockfile.Tombstone)
@@ -112,43 +85,25 @@ func (b *blockScan) run() (*summary, error) {
 	return sum, nil
 }
 
-func subjectOf(record []byte) []byte {
-	return record[prefixBytes:][:binary.LittleEndian.Uint16(record[20:])]
-}
-
-// record returns the record at an offset, at least up to the end of its subject, and its whole length.
-func (b *blockScan) record(at int64) (record []byte, length int, err error) {
-	if record, err = b.read(at, prefixBytes); err != nil {
-		return nil, 0, err
+// record returns the record at an offset, at least up to the end of its subject.
+func (b *blockScan) record(at int64) (record blockfile.Record, err error) {
+	if record, err = b.read(at, blockfile.PrefixBytes); err != nil {
+		return nil, err
 	}
-	field := binary.LittleEndian.Uint32(record)
-	length = int(field &^ hasHeaders)
-	subjectEnd := prefixBytes + int(binary.LittleEndian.Uint16(record[20:]))
-	body := subjectEnd
-	if field&hasHeaders != 0 {
-		body += 4
-	}
-	if length < body+checksumBytes || length > maxRecordBytes || at+int64(length) > b.size {
-		return nil, 0, errUnsupported
+	length := record.Length()
+	if !record.Plausible() || at+int64(length) > b.size {
+		return nil, errUnsupported
 	}
 	if b.ahead = readAheadBytes; length >= largeRecordBytes {
 		b.ahead = leastReadBytes
 	}
 	if b.hash == nil {
-		record, err = b.read(at, subjectEnd)
-		return record, length, err
+		return b.read(at, record.SubjectEnd())
 	}
-	if record, err = b.read(at, length); err != nil {
-		return nil, 0, err
+	if record, err = b.read(at, length); err == nil && !record.Intact(b.hash) {
+		return nil, errUnsupported
 	}
-	b.hash.Reset()
-	b.hash.Write(record[4:20])
-	b.hash.Write(record[prefixBytes:subjectEnd])
-	b.hash.Write(record[body : length-checksumBytes])
-	if !bytes.Equal(b.hash.Sum(nil), record[length-checksumBytes:]) {
-		return nil, 0, errUnsupported
-	}
-	return record, length, nil
+	return record, err
 }
 
 // read returns n bytes, which are valid until the next call. The offset must not decrease.
@@ -164,18 +119,4 @@ func (b *blockScan) read(at int64, n int) ([]byte, error) {
 		}
 	}
 	return b.buffer[at-b.offset:][:n], nil
-}
-
-// lastChecksum returns the last bytes of a block, by which NATS recognizes an outdated index.
-func (s stream) lastChecksum(n uint64) (checksum [checksumBytes]byte, err error) {
-	f, err := os.Open(s.blockPath(n))
-	if err != nil {
-		return checksum, err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err == nil && info.Size() >= checksumBytes {
-		_, err = f.ReadAt(checksum[:], info.Size()-checksumBytes)
-	}
-	return checksum, err
 }

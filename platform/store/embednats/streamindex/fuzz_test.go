@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"reflect"
 	"testing"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 func FuzzDecodeSummary(f *testing.F) {
@@ -29,7 +31,7 @@ func FuzzScanBlock(f *testing.F) {
 	}
 	f.Add(block)
 	f.Fuzz(func(t *testing.T, block []byte) {
-		_, _ = (&blockScan{file: bytes.NewReader(block), size: int64(len(block)), hash: newHash("")}).run() // must not panic
+		_, _ = (&blockScan{file: bytes.NewReader(block), size: int64(len(block)), hash: blockfile.NewHash("")}).run() // must not panic
 		s, err := (&blockScan{file: bytes.NewReader(block), size: int64(len(block))}).run()
 		if err != nil {
 			return
@@ -40,6 +42,20 @@ func FuzzScanBlock(f *testing.F) {
 		}
 		if messages != s.last.sequence-s.first.sequence+1 || s.bytes > uint64(len(block)) {
 			t.Fatalf("inconsistent summary of %d bytes: %+v", len(block), s)
+		}
+	})
+}
+
+func FuzzDecodeIndex(f *testing.F) {
+	var x index
+	if err := x.add(1, &summary{first: message{1, 1}, last: message{2, 2}, subjects: []subjectCount{{"a", 2}}}); err != nil {
+		f.Fatal(err)
+	}
+	encoded := x.encode("S", [checksumBytes]byte{})
+	f.Add(encoded[:len(encoded)-checksumBytes])
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if x, _ := decodeIndex(b); len(x.Blocks) > len(b) {
+			t.Fatalf("%d blocks in %d bytes", len(x.Blocks), len(b))
 		}
 	})
 }

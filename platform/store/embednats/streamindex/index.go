@@ -1,9 +1,9 @@
 package streamindex
 
 import (
-	"bytes"
 	"encoding/binary"
-	"os"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
 // NATS's index, version 4. Later versions of NATS can read it, because they must open existing streams. Times are signed
@@ -68,33 +68,7 @@ func (x *index) encode(streamName string, lastChecksum [checksumBytes]byte) []by
 	}
 	b = append(appendNumbers(b, x.count), x.blocks...)
 	b = append(appendNumbers(b, x.lastNumber), lastChecksum[:]...)
-	h := newHash(streamName)
+	h := blockfile.NewHash(streamName)
 	h.Write(b)
 	return h.Sum(b)
-}
-
-// indexHead is the part of an existing index that shows whether it is current.
-type indexHead struct {
-	first, last  uint64
-	lastChecksum [checksumBytes]byte
-}
-
-// readIndexHead returns the zero value for an index that is missing or damaged, and false for an unknown format.
-func (s stream) readIndexHead() (head indexHead, known bool) {
-	b, _ := os.ReadFile(s.indexPath()) // handled like an empty file
-	end := len(b) - checksumBytes
-	if end < 2+checksumBytes {
-		return head, true
-	}
-	h := newHash(s.name())
-	if h.Write(b[:end]); !bytes.Equal(h.Sum(nil), b[end:]) {
-		return head, true
-	}
-	d := decoder{rest: b[2:end]}
-	var fields [5]uint64
-	for i := range fields {
-		fields[i] = d.number()
-	}
-	head = indexHead{first: fields[2], last: fields[4], lastChecksum: [checksumBytes]byte(b[end-checksumBytes:])}
-	return head, b[0] == indexMagic && b[1] <= indexVersion && !d.failed
 }

@@ -6,26 +6,15 @@ import (
 	"log/slog"
 	"os"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
-// Restore replaces the outdated indexes of large streams. It must run before JetStream starts. A failure is only logged,
-// because NATS then rebuilds that index from the blocks.
-func Restore(storeDir string, log *slog.Logger) {
-	var group errgroup.Group
-	group.SetLimit(maxprocs.Available())
-	for _, s := range listStreams(storeDir) {
-		group.Go(func() error {
-			if err := s.restore(); err != nil {
-				log.Info("cannot restore the index of a stream from its summaries; NATS may have to read the whole stream", "stream", s.name(), "error", err)
-			}
-			return nil
-		})
+// Restore replaces the outdated index in the directory of a large stream. It must run before JetStream starts. A failure is only
+// logged, because NATS then rebuilds the index from the blocks.
+func Restore(dir string, log *slog.Logger) {
+	if err := stream(dir).restore(); err != nil {
+		log.Info("cannot restore the index of a stream from its summaries; NATS may have to read the whole stream", "stream", stream(dir).name(), "error", err)
 	}
-	_ = group.Wait() // always nil
 }
 
 func (s stream) restore() error {
@@ -33,7 +22,7 @@ func (s stream) restore() error {
 	if blocks == nil {
 		return nil
 	}
-	old, known := s.readIndexHead()
+	old, known := LoadIndex(string(s))
 	if !known {
 		return errors.New("the index has an unknown format")
 	}
@@ -47,15 +36,15 @@ func (s stream) restore() error {
 			return fmt.Errorf("block %d: %w", n, err)
 		}
 	}
-	if old.last > x.last.sequence { // NATS must not reuse the sequences of lost messages
-		return fmt.Errorf("the blocks end at sequence %d, but the index ends at %d", x.last.sequence, old.last)
+	if old.Last > x.last.sequence { // NATS must not reuse the sequences of lost messages
+		return fmt.Errorf("the blocks end at sequence %d, but the index ends at %d", x.last.sequence, old.Last)
 	}
 	for _, n := range empty { // as NATS would
 		if err := os.Remove(s.blockPath(n)); err != nil {
 			return err
 		}
 	}
-	lastChecksum, err := s.lastChecksum(x.lastNumber)
+	lastChecksum, err := blockfile.LastChecksum(s.blockPath(x.lastNumber))
 	if err != nil {
 		return err
 	}
@@ -63,13 +52,13 @@ func (s stream) restore() error {
 }
 
 // describes reports whether no message has been added and no block has expired since an index was written.
-func (s stream) describes(head indexHead, blocks []uint64) (bool, error) {
-	lastChecksum, err := s.lastChecksum(blocks[len(blocks)-1])
-	if err != nil || head.last == 0 || head.lastChecksum != lastChecksum {
+func (s stream) describes(head Stored, blocks []uint64) (bool, error) {
+	lastChecksum, err := blockfile.LastChecksum(s.blockPath(blocks[len(blocks)-1]))
+	if err != nil || head.Last == 0 || head.LastChecksum != lastChecksum {
 		return false, err
 	}
 	first, err := blockfile.FirstSequence(s.blockPath(blocks[0]))
-	return first <= head.first, err
+	return first <= head.First, err
 }
 
 // splitEmptyBlocks separates the empty files that a power failure can leave at the end of a stream.

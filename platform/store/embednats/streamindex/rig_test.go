@@ -159,7 +159,9 @@ func copyOf(t *testing.T, dir string) string {
 // restored calls Restore, and reports whether it has written an index.
 func restored(t *testing.T, dir string) bool {
 	before, _ := os.ReadFile(streamIn(dir).indexPath())
-	Restore(dir, slog.New(slog.NewTextHandler(t.Output(), nil)))
+	for _, s := range listStreams(dir) {
+		Restore(string(s), slog.New(slog.NewTextHandler(t.Output(), nil)))
+	}
 	after, _ := os.ReadFile(streamIn(dir).indexPath())
 	return string(before) != string(after)
 }

@@ -1,0 +1,51 @@
+package embednats
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/platform/store/embednats/storecheck"
+)
+
+// Repaired is a stream that Repair has made usable.
+type Repaired struct {
+	Stream, Cause string
+	// Missing has the sequences that the stream lacks.
+	Missing []storecheck.Range
+}
+
+// Repair makes the damaged streams in a data directory usable, without the records that are lost. The directory must not be in use.
+// With dryRun, it only lists them. It skips replicas, which the server replaces with intact copies.
+func Repair(dataDir string, dryRun bool) (repaired []Repaired, err error) {
+	g := &storeGuard{dir: dataDir, log: newLogger(nil)}
+	if IsClusterMember(dataDir) {
+		g.options.Cluster = &Cluster{}
+	}
+	if err := errors.Join(storecheck.PutBack(dataDir), replayJournal(dataDir, g.log.log)); err != nil {
+		return nil, err
+	}
+	inventory := storecheck.LoadInventory(dataDir)
+	damaged, err := g.check(inventory)
+	if err != nil {
+		return nil, err
+	}
+	for _, store := range slices.Sorted(maps.Keys(damaged)) {
+		if config, _ := store.Config(); g.options.Cluster != nil && (!store.IsStream() || config.Replicas != 1) {
+			continue
+		}
+		r := Repaired{Stream: store.Name(), Cause: damaged[store].Cause}
+		if !dryRun {
+			if r.Missing, err = store.Salvage(); err == nil {
+				delete(inventory, r.Stream)
+				err = inventory.Write(dataDir)
+			}
+			if err != nil {
+				return repaired, fmt.Errorf("repair stream %s: %w", r.Stream, err)
+			}
+		}
+		repaired = append(repaired, r)
+	}
+	return repaired, nil
+}

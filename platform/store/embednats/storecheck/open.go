@@ -1,0 +1,153 @@
+package storecheck
+
+import (
+	"errors"
+	"io/fs"
+	"math"
+	"os"
+	"slices"
+	"sort"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
+)
+
+const (
+	// maxBlocksPerCheck limits the duration of a call of Verifier.Check.
+	maxBlocksPerCheck = 8
+	// The readers of a stream's partitions share the results for cachedBlocks blocks, each for cacheAge.
+	cachedBlocks = 1024
+	cacheAge     = 10 * time.Second
+)
+
+// Open is a stream that NATS has open.
+type Open struct {
+	Store Store
+	// State is NATS's view of the same files.
+	State interface {
+		State() server.StreamState
+		FastState(*server.StreamState)
+		FlushAllPending() error
+	}
+	// Lost is what NATS reported as lost when it had opened the store, such as expired blocks that an outdated index listed.
+	Lost []uint64
+}
+
+// Verifier checks open streams. It is safe for concurrent use.
+type Verifier struct {
+	cache *lru.Cache[string, cachedBlock]
+}
+
+type cachedBlock struct {
+	block
+	file fs.FileInfo
+	read time.Time
+}
+
+// NewVerifier returns a Verifier with an empty cache.
+func NewVerifier() *Verifier {
+	cache, _ := lru.New[string, cachedBlock](cachedBlocks) // fails only for an invalid size
+	return &Verifier{cache}
+}
+
+// Check verifies the blocks of a range of messages, or of a first part of that range. It returns the last verified sequence,
+// and whether that is the end of the stream. The error is a *Damage if a record is corrupt or missing.
+func (v *Verifier) Check(o Open, want Range) (through uint64, end bool, err error) {
+	var before server.StreamState
+	o.State.FastState(&before)
+	if err := o.State.FlushAllPending(); err != nil {
+		return 0, false, err
+	}
+	want.To = min(want.To, before.LastSeq)
+	if want.From = max(want.From, before.FirstSeq, 1); want.From > want.To {
+		return want.To, want.To == before.LastSeq, o.checkLost(o.State.State())
+	}
+	numbers, err := o.Store.blocks()
+	if err != nil {
+		return 0, false, classify(err)
+	}
+	later := sort.Search(len(numbers), func(i int) bool {
+		first, _ := blockfile.FirstSequence(o.Store.blockPath(numbers[i])) // with 0, the search can end too late
+		return first > want.From
+	})
+	through, err = o.check(numbers[max(later-1, 0):], want, maxBlocksPerCheck, v.scan)
+	if err != nil { // the search may have failed, or NATS has changed a file concurrently
+		if numbers, err = o.Store.blocks(); err == nil {
+			through, err = o.check(numbers, want, math.MaxInt, Store.scanBlock)
+		}
+	}
+	return through, through >= before.LastSeq, err
+}
+
+func (v *Verifier) scan(s Store, n uint64) (block, error) {
+	path := s.blockPath(n)
+	info, err := os.Stat(path)
+	if err != nil {
+		return block{}, err
+	}
+	c, ok := v.cache.Get(path)
+	if ok && os.SameFile(c.file, info) && c.file.Size() == info.Size() && c.file.ModTime().Equal(info.ModTime()) && time.Since(c.read) < cacheAge {
+		return c.block, nil
+	}
+	b, err := s.scanBlock(n)
+	if err == nil && b.holes == nil {
+		v.cache.Add(path, cachedBlock{b, info, time.Now()})
+	}
+	return b, err
+}
+
+// check reads the blocks up to the end of a range, but stops after limit blocks with messages of that range.
+func (o Open) check(numbers []uint64, want Range, limit int, scan func(Store, uint64) (block, error)) (through uint64, err error) {
+	var runs []Range
+	for i, n := range numbers {
+		b, err := scan(o.Store, n)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // the state shows whether NATS has removed it
+		}
+		if err != nil {
+			return 0, err
+		}
+		if b.holes != nil && (!b.holes[0].open || i < len(numbers)-1) { // NATS may be appending to the last block
+			return 0, o.Store.holeDamage(b, b.holes[0])
+		}
+		if runs, through = append(runs, b.runs...), max(through, b.last()); through >= want.From {
+			if limit--; limit == 0 || through >= want.To {
+				want.To = min(want.To, through)
+				break
+			}
+		}
+	}
+	state := o.State.State()
+	want.From, through = max(want.From, state.FirstSeq), max(through, want.To)
+	want.To = min(want.To, state.LastSeq)
+	for _, gap := range want.without(runs) {
+		from, _ := slices.BinarySearch(state.Deleted, gap.From)
+		to, _ := slices.BinarySearch(state.Deleted, gap.To+1)
+		if uint64(to-from) <= gap.To-gap.From {
+			return 0, o.missing(gap)
+		}
+	}
+	return through, o.checkLost(state)
+}
+
+// checkLost reports the messages that NATS has dropped from its state, because it could not load their block.
+func (o Open) checkLost(state server.StreamState) error {
+	if state.Lost != nil {
+		if lost := slices.DeleteFunc(slices.Clone(state.Lost.Msgs), func(n uint64) bool {
+			_, known := slices.BinarySearch(o.Lost, n)
+			return known
+		}); len(lost) > 0 {
+			return o.missing(Range{lost[0], lost[len(lost)-1]})
+		}
+	}
+	return nil
+}
+
+func (o Open) missing(r Range) *Damage {
+	d := damagef("a file in %s is missing, truncated or corrupt, and has lost %s", o.Store.path(blockDir), r)
+	d.Missing = r
+	return d
+}

@@ -1,0 +1,291 @@
+package embednats
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/maxprocs"
+	"github.com/weirstream/weir/platform/store/embednats/storecheck"
+	"github.com/weirstream/weir/platform/store/embednats/streamindex"
+)
+
+const (
+	// singleUnsynced and replicaUnsynced exceed the time for which a block can be unsynced. Only the Raft log of a replica is
+	// synced immediately.
+	singleUnsynced  = 30 * time.Second
+	replicaUnsynced = 2*jetStreamSync + time.Minute
+	// settleTime precedes a stop of JetStream, which panics if the goroutines of its API have not started.
+	settleTime = 200 * time.Millisecond
+)
+
+// damages is indexed by store.
+type damages map[storecheck.Store]*storecheck.Damage
+
+// storeGuard keeps JetStream from opening damaged files, which it would truncate or treat as missing. A single server keeps a
+// damaged stream offline, and a server of a cluster replaces it with a copy from the others. See ADR 200.
+type storeGuard struct {
+	dir     string
+	options Options
+	server  *server.Server
+	log     *logger
+	// leaving is set while the server checks whether it can stop JetStream to repair its replicas.
+	leaving atomic.Bool
+	rebuilt sync.Map      // by store, whether JetStream has rebuilt its index at the last start
+	found   chan struct{} // signals new damage in an open stream
+
+	mu        sync.Mutex // guards the fields below
+	opened    bool       // JetStream has been started before
+	damaged   damages
+	offline   map[storecheck.Store]bool
+	inventory storecheck.Inventory // of the offline streams
+	lost      map[string][]uint64  // see storecheck.Open; nil while JetStream starts
+}
+
+func newStoreGuard(s *server.Server, dir string, o Options, log *logger) *storeGuard {
+	return &storeGuard{dir: dir, options: o, server: s, log: log, found: make(chan struct{}, 1), damaged: damages{}}
+}
+
+// open checks the stores and calls start. It calls restart if JetStream has failed to open a stream that looked intact.
+func (g *storeGuard) open(ctx context.Context, start, restart func() error) error {
+	for unopened := (damages{}); ; start = restart {
+		if err := g.openOnce(ctx, unopened, start); err != nil {
+			return err
+		}
+		before := len(unopened)
+		if err := g.findUnopened(unopened); err != nil || len(unopened) == before {
+			return cmp.Or(err, g.noteOpened())
+		}
+		backoff.Sleep(ctx, settleTime)
+		if err := g.server.ShutdownJetStream(); err != nil {
+			return err
+		}
+	}
+}
+
+func (g *storeGuard) openOnce(ctx context.Context, unopened damages, start func() error) (err error) {
+	g.mu.Lock()
+	g.lost = nil
+	g.mu.Unlock()
+	if err := storecheck.PutBack(g.dir); err != nil {
+		return err
+	}
+	inventory := storecheck.LoadInventory(g.dir)
+	damaged, err := g.check(inventory)
+	if err != nil {
+		return err
+	}
+	if maps.Copy(damaged, unopened); g.options.Cluster != nil {
+		if err := g.replaceReplicas(ctx, damaged); err != nil {
+			return err
+		}
+		clear(damaged)
+	}
+	defer func() { err = errors.Join(err, storecheck.PutBack(g.dir)) }()
+	offline, kept := map[storecheck.Store]bool{}, storecheck.Inventory{}
+	for store, damage := range damaged {
+		g.log.log.Error("a stream is damaged, and stays offline; restore the file and restart the server, or run weir store repair", "stream", store.Name(), "error", damage)
+		if err := storecheck.Replace(g.dir, store, damage.Cause); err != nil {
+			return fmt.Errorf("stream %s: %w; cannot take the stream offline: %w", store.Name(), damage, err)
+		}
+		if offline[store] = true; inventory[store.Name()] != nil {
+			kept[store.Name()] = inventory[store.Name()]
+		}
+	}
+	if err := kept.Write(g.dir); err != nil {
+		return err
+	}
+	g.mu.Lock()
+	g.damaged, g.offline, g.inventory = damaged, offline, kept
+	g.mu.Unlock()
+	return start()
+}
+
+// check returns the damaged stores, and restores the indexes of the others.
+func (g *storeGuard) check(inventory storecheck.Inventory) (damages, error) {
+	stores, err := storecheck.List(g.dir)
+	if err != nil {
+		return nil, err
+	}
+	var group errgroup.Group
+	group.SetLimit(maxprocs.Available())
+	found := make([]*storecheck.Damage, len(stores))
+	for i, store := range stores {
+		group.Go(func() error {
+			if err := g.checkStore(store, inventory[store.Name()]); !errors.As(err, &found[i]) {
+				return err
+			}
+			return nil
+		})
+	}
+	err = group.Wait()
+	damaged := damages{}
+	for i, damage := range found {
+		if damage != nil {
+			damaged[stores[i]] = damage
+		}
+	}
+	return damaged, err
+}
+
+func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.Listing) error {
+	closed, single := storecheck.Closed{Store: store, Listing: listing, Unsynced: replicaUnsynced}, g.options.Cluster == nil
+	defer func() { g.rebuilt.Store(store, closed.Rebuilds) }()
+	if err := closed.CheckFiles(); err != nil {
+		return err
+	}
+	if !single {
+		if noted := store.Noted(); noted != nil {
+			return noted
+		}
+		return closed.CheckRecords() // the metadata of the cluster has the configuration
+	}
+	if _, valid := store.Config(); !valid && store.HasRecords() && !store.AwaitsCreation() && (g.opened || !storecheck.IsTopic(store.Name())) {
+		return &storecheck.Damage{Cause: fmt.Sprintf("the configuration in %s/%s is missing or corrupt", store, server.JetStreamMetaFile)}
+	}
+	closed.Unsynced = singleUnsynced
+	streamindex.Restore(string(store), g.log.log)
+	return closed.CheckRecords()
+}
+
+// findUnopened adds the streams that a single server has skipped, although they have a configuration.
+func (g *storeGuard) findUnopened(unopened damages) error {
+	if g.options.Cluster != nil || !g.server.JetStreamEnabled() {
+		return nil
+	}
+	stores, err := storecheck.List(g.dir)
+	if err != nil {
+		return err
+	}
+	open, err := streamProgress(g.server)
+	if err != nil {
+		return err
+	}
+	for _, store := range stores {
+		if _, ok := open[store.Name()]; !ok && store.IsStream() {
+			if _, valid := store.Config(); valid {
+				unopened[store] = &storecheck.Damage{Cause: fmt.Sprintf("cannot open %s: %s", store, g.log.whyUnopened(store.Name()))}
+			}
+		}
+	}
+	return nil
+}
+
+func (g *storeGuard) noteOpened() error {
+	lost := map[string][]uint64{}
+	stores, err := storecheck.List(g.dir)
+	for _, store := range stores {
+		rebuilt, _ := g.rebuilt.LoadAndDelete(store)
+		if state := g.streamStore(store.Name()); state != nil && rebuilt == true {
+			if l := state.State().Lost; l != nil {
+				lost[store.Name()] = slices.Sorted(slices.Values(l.Msgs))
+			}
+		}
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.opened, g.lost = true, lost
+	return err
+}
+
+// streamStore returns nil unless a stream is open. NATS has no API for the state of a replica that is not the leader.
+func (g *storeGuard) streamStore(name string) server.StreamStore {
+	var account reflect.Value
+	var stream any
+	if readLocked(reflect.ValueOf(g.server.GlobalAccount()), "js", reflect.Pointer, func(js reflect.Value) { account = js.Elem() }) == nil && account.IsValid() {
+		_ = readLocked(account.Addr(), "streams", reflect.Map, func(byName reflect.Value) { // adaptBlockSizes reports another layout
+			if value := byName.MapIndex(reflect.ValueOf(name)); value.IsValid() {
+				stream = value.Interface()
+			}
+		})
+	}
+	if s, ok := stream.(interface{ Store() server.StreamStore }); ok {
+		return s.Store()
+	}
+	return nil
+}
+
+// report records damage in an open stream, which the next start of JetStream handles.
+func (g *storeGuard) report(store storecheck.Store, damage *storecheck.Damage) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.damaged[store] != nil || g.lost == nil {
+		return
+	}
+	g.log.log.Error("a stream is damaged", "stream", store.Name(), "error", damage)
+	if err := store.Note(damage); err != nil {
+		g.log.log.Error("cannot record the damage of a stream", "stream", store.Name(), "error", err)
+	}
+	g.damaged[store] = damage
+	select {
+	case g.found <- struct{}{}:
+	default:
+	}
+}
+
+// isOffline reports whether a file or a directory belongs to an offline stream.
+func (g *storeGuard) isOffline(path string) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	dir := filepath.Dir(path)
+	return g.offline[storecheck.Store(path)] || g.offline[storecheck.Store(dir)] || g.offline[storecheck.Store(filepath.Dir(dir))]
+}
+
+// running reports whether the last start of JetStream has succeeded.
+func (g *storeGuard) running() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.lost != nil
+}
+
+// known returns the damage that has been found so far. It omits the offline streams that have been deleted.
+func (g *storeGuard) known() damages {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for store := range g.damaged {
+		if g.lost != nil && !store.Exists() || g.offline[store] && g.lost != nil && g.streamStore(store.Name()) != nil {
+			delete(g.damaged, store)
+			delete(g.offline, store)
+			delete(g.inventory, store.Name())
+		}
+	}
+	return maps.Clone(g.damaged)
+}
+
+// writeInventory records the files of the stores that JetStream has closed. synced means that all of them are on the disk.
+func (g *storeGuard) writeInventory(synced bool) error {
+	stores, err := storecheck.List(g.dir)
+	if err != nil {
+		return err
+	}
+	damaged, since := g.known(), time.Now().Add(-replicaUnsynced)
+	stores = slices.DeleteFunc(stores, func(s storecheck.Store) bool {
+		_, valid := s.Config()
+		return damaged[s] != nil || !valid
+	})
+	sync := syncFile
+	if synced {
+		sync = func(string) error { return nil }
+	}
+	if err := g.inventory.Add(stores, since, sync); err != nil {
+		return err
+	}
+	return g.inventory.Write(g.dir)
+}
+
+// HasFiles reports whether a stream has a directory with records, whether or not JetStream has opened it.
+func (s *Server) HasFiles(stream string) bool {
+	return storecheck.Stream(s.guard.dir, stream).HasRecords()
+}
