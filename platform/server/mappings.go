@@ -22,7 +22,7 @@ func (s *process) topicOptions() topics.Options {
 	o.SyncDelay, o.DeleteObject = s.natsSyncDelay(), s.blobs.Delete
 	o.AlwaysReplicate = s.options.clustersNATS()
 	if s.nats != nil {
-		o.PurgePoint = s.nats.PurgePoint
+		o.PurgePoint, o.HasFiles = s.nats.PurgePoint, s.nats.HasFiles
 		o.SetMapping, o.Trouble, o.Acknowledge = s.nats.SetMapping, s.nats.Trouble, s.nats.Acknowledge
 		return o
 	}

@@ -243,6 +243,11 @@ func (s *Service) takeBack(t *catalog.Topic) error {
 // Delete removes a topic that no running pipeline uses: its stream, then its
 // entry. After a crash between the two it can be deleted again.
 func (s *Service) Delete(ctx context.Context, r *weirv1.DeleteTopicRequest) (*weirv1.DeleteTopicResponse, error) {
+	if s.options.Node.Leads() { // a leader that resumes after a pause may not know the topic's current users
+		if err := s.options.Node.Barrier(ctx); err != nil {
+			return nil, err
+		}
+	}
 	t, err := s.find("delete", r.GetNamespace(), r.GetName())
 	if err != nil {
 		return nil, err
@@ -289,7 +294,7 @@ func (s *Service) Reconcile(ctx context.Context) error {
 	)
 	for t := range s.options.Node.View().Topics("") {
 		topic := s.today(t)
-		if topic.Late {
+		if topic.Late && !s.hasFiles(topic) {
 			continue // whoever needs its stream makes it
 		}
 		places <- struct{}{}
@@ -317,10 +322,19 @@ func (s *Service) reconcile(ctx context.Context, t jetstream.Topic) error {
 	return err
 }
 
+func (s *Service) hasFiles(t jetstream.Topic) bool {
+	return s.options.HasFiles != nil && s.options.HasFiles(t.Stream)
+}
+
 func (s *Service) reconcileShard(ctx context.Context, t jetstream.Topic) error {
+	t.Late = false // its stream is expected to exist
 	err := jetstream.Verify(ctx, s.options.Conn, t)
 	if errors.Is(err, jetstream.ErrNoTopic) {
-		s.options.Log.Warn("a topic's stream is missing; creating an empty stream", "topic", catalog.Key(t.Namespace, t.Name), "stream", t.Stream)
+		warning := "a topic's stream is missing; creating an empty stream"
+		if s.hasFiles(t) {
+			warning = "a topic's stream has lost its configuration; restoring it from the catalog"
+		}
+		s.options.Log.Warn(warning, "topic", catalog.Key(t.Namespace, t.Name), "stream", t.Stream)
 		return s.remake(ctx, t)
 	}
 	if err == nil && s.options.Node.View().Settings.Upgraded() {

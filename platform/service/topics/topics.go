@@ -58,6 +58,8 @@ type Options struct {
 	SyncDelay time.Duration
 	// PurgePoint is jetstream.ArchiverOptions.PurgePoint.
 	PurgePoint func(stream string, wanted uint64) (uint64, error)
+	// HasFiles reports whether the embedded NATS server has records of a stream, even if it has not opened them. It can be nil.
+	HasFiles func(stream string) bool
 	// DeleteObject removes an object of a tiered topic.
 	DeleteObject func(ctx context.Context, name string) error
 	// CheckOwner returns an error if the catalog is a copy that must not delete streams. It can be nil.

@@ -84,22 +84,24 @@ func (t Topic) withdrawAnnouncement(ctx context.Context, nc *nats.Conn) {
 	}
 }
 
-// reopen reports whether NATS still had the messages of a missing tiered stream, as after a crash during an update. Creating
-// the stream with its first sequence would purge them, so reopen creates it without that, and without its subjects.
-func (t Topic) reopen(ctx context.Context, js nats_js.JetStream) (bool, error) {
+// reopen creates the missing stream of a shard that has an archive, and reports whether it did. NATS may still have its
+// messages, as after a crash during an update. Creating the stream with its first sequence would purge them, so reopen creates
+// it without that, and without its subjects until it starts after the archive.
+func (t Topic) reopen(ctx context.Context, nc *nats.Conn, js nats_js.JetStream) (bool, error) {
 	config := t.config()
 	if config.FirstSeq == 0 || t.Tiering.Complete {
 		return false, nil
 	}
+	first := config.FirstSeq
 	config.FirstSeq = 0
 	closed := config
 	closed.Subjects, closed.SubjectTransform = []string{t.root() + "reopened." + strconv.Itoa(t.first())}, nil
 	stream, err := js.CreateStream(ctx, closed)
-	switch {
-	case err != nil:
+	if err == nil && stream.CachedInfo().State.LastSeq == 0 {
+		config.FirstSeq, err = first, t.purge(ctx, nc, first)
+	}
+	if err != nil {
 		return false, err
-	case stream.CachedInfo().State.LastSeq == 0:
-		return false, js.DeleteStream(ctx, t.Stream)
 	}
 	_, err = js.UpdateStream(ctx, config)
 	return true, err

@@ -146,19 +146,13 @@ func (a *Archiver) apply(ctx context.Context, v *archiveView) (err error) {
 		return err
 	}
 	first := v.archive.Last + 1
-	if v.stream.last < v.archive.Last { // the stream has lost its end, which a skipped sequence records
-		first++
-	} else if a.PurgePoint != nil {
+	if a.PurgePoint != nil && v.stream.last >= v.archive.Last {
 		if first, err = a.PurgePoint(t.Stream, first); err != nil || first <= v.stream.first {
 			return err
 		}
 	}
-	var answer apiError
 	if err = a.Sync(ctx); err == nil {
-		err = request(ctx, a.Conn, "STREAM.PURGE."+t.Stream, map[string]uint64{"seq": first}, &answer)
-	}
-	if err == nil && answer.Error != nil {
-		err = answer.Error
+		err = t.trim(ctx, a.Conn, first)
 	}
 	if err != nil {
 		return fmt.Errorf("trim stream %s: %w", t.Stream, err)

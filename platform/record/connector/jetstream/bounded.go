@@ -15,7 +15,7 @@ func (r *reader) finished(ctx context.Context) (bool, error) {
 	case r.cfg.Bound != connector.UntilEnd:
 		return false, nil
 	case r.pos.Sequence >= r.last && r.pos.Row == 0:
-		return true, nil
+		return r.verifyRest(ctx)
 	case !r.drained || r.held != nil:
 		return false, nil
 	}
@@ -23,8 +23,10 @@ func (r *reader) finished(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	r.drained = !unread
-	return r.drained, nil
+	if r.drained = !unread; unread {
+		return false, nil
+	}
+	return r.verifyRest(ctx)
 }
 
 // storedFrom reports whether the leader has a message from a sequence to the reader's end that does not precede its start time.

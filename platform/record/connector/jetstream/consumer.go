@@ -33,6 +33,7 @@ type startAt struct {
 // consumer is an ephemeral, ack-less pull consumer in the server's memory.
 type consumer struct {
 	stream, name string
+	server       string // that runs it; empty outside a cluster
 	pending      uint64 // messages that waited when it was made
 	before       uint64 // the stream's sequence before the first one it may deliver
 	maxBatch     int    // the most messages that a request may ask for; 0: no limit
@@ -79,6 +80,10 @@ func createConsumer(ctx context.Context, nc *nats.Conn, t Topic, partition int, 
 		Config struct {
 			MaxBatch int `json:"max_batch"`
 		} `json:"config"`
+		Cluster struct {
+			Name   string `json:"name"`
+			Leader string `json:"leader"`
+		} `json:"cluster"`
 	}
 	body := map[string]any{"stream_name": t.Stream, "config": cfg, "action": "create"}
 	err := request(ctx, nc, call, body, &answer)
@@ -96,7 +101,10 @@ func createConsumer(ctx context.Context, nc *nats.Conn, t Topic, partition int, 
 		return c, fmt.Errorf("cannot open partition %d of topic %s: stream %s: %w", partition, t.Name, t.Stream, ErrNoTopic)
 	}
 	if answer.Error != nil {
-		return c, fmt.Errorf("cannot open partition %d of topic %s: %w", partition, t.Name, answer.Error)
+		return c, fmt.Errorf("cannot open partition %d of topic %s: %w", partition, t.Name, t.explainOffline(ctx, nc, answer.Error))
+	}
+	if answer.Cluster.Name != "" {
+		c.server = answer.Cluster.Leader
 	}
 	c.pending, c.before, c.maxBatch = answer.Pending, answer.Delivered.Stream, answer.Config.MaxBatch
 	return c, nil

@@ -52,6 +52,7 @@ type feed struct {
 
 	sharing    sharing
 	replay     replay
+	gaps       gapCheck
 	streamOnly bool // the archive is ignored
 }
 
@@ -80,6 +81,7 @@ func (f *feed) start(ctx context.Context, from startAt) error {
 		return err
 	}
 	f.consumer, f.last, f.expect, f.asked = at.consumer, at.consumer.before, 1, 0
+	f.gaps = gapCheck{owed: at.consumer.pending > 0, moves: f.gaps.moves}
 	if at.archive != nil {
 		f.replay.current, f.last = at.archive, at.sequence-1
 	}
@@ -156,6 +158,9 @@ func (f *feed) next(ctx context.Context, wait time.Duration) (*nats.Msg, deliver
 	}
 	for {
 		m, err := f.receive(ctx, wait)
+		if errors.Is(err, errQuiet) {
+			err = f.checkSilence(ctx, wait)
+		}
 		if err != nil {
 			return nil, delivery{}, err
 		}
@@ -166,7 +171,7 @@ func (f *feed) next(ctx context.Context, wait time.Duration) (*nats.Msg, deliver
 				return nil, delivery{}, err
 			}
 			if wait > 0 { // heartbeats come all the time: they must not keep the caller
-				return nil, delivery{}, errQuiet
+				return nil, delivery{}, f.checkSilence(ctx, wait)
 			}
 			continue
 		}
@@ -175,6 +180,9 @@ func (f *feed) next(ctx context.Context, wait time.Duration) (*nats.Msg, deliver
 			return nil, delivery{}, f.restart(ctx)
 		}
 		if err := f.checkTrimmed(ctx, m, d, wait); err != nil {
+			return nil, delivery{}, err
+		}
+		if err := f.checkGap(ctx, m, d, wait); err != nil {
 			return nil, delivery{}, err
 		}
 		f.replay.archive = f.replay.current
@@ -268,7 +276,7 @@ func (f *feed) restart(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	if errors.Is(err, ErrNoTopic) || errors.As(err, new(*topicarchive.ReadError)) {
+	if errors.Is(err, ErrNoTopic) || errors.As(err, new(*DamageError)) || errors.As(err, new(*topicarchive.ReadError)) {
 		return err
 	}
 	return errQuiet

@@ -14,6 +14,9 @@ import (
 // metadataOwner is the key in a stream's metadata whose value is the ID of the cluster that may delete the stream.
 const metadataOwner = "weir.cluster"
 
+// deleteTimeout limits the time from the check of a stream's owner to the end of its deletion.
+const deleteTimeout = 3 * apiTimeout
+
 // ErrNotOwner is returned by Delete for a stream that it did not delete, because the stream belongs to another cluster or
 // another topic.
 var ErrNotOwner = errors.New("the stream does not belong to this topic")
@@ -42,22 +45,22 @@ func (t Topic) errForeign(owner string) error {
 	return fmt.Errorf("%w: stream %s belongs to cluster %s", ErrNotOwner, t.Stream, owner)
 }
 
-// attach accepts an existing stream that differs from the topic's only in its owner and its duplicate window, which
-// depends on the server's limit at the time of creation. Neither of them changes.
-func (t Topic) attach(ctx context.Context, js nats_js.JetStream) error {
+// attach accepts an existing stream that differs from the topic's only in its owner, and in its duplicate window and its first
+// sequence, which depend on how it was created. None of them changes.
+func (t Topic) attach(ctx context.Context, nc *nats.Conn, js nats_js.JetStream) error {
 	existing, err := js.Stream(ctx, t.Stream)
 	if err != nil {
 		return err
 	}
 	if t.abandoned(existing.CachedInfo()) {
-		if err = js.DeleteStream(ctx, t.Stream); err == nil {
+		if err = t.deleteAbandoned(ctx, nc, js); err == nil {
 			_, err = js.CreateStream(ctx, t.config())
 		}
 		return err
 	}
 	t.Owner = existing.CachedInfo().Config.Metadata[metadataOwner]
 	config := t.config()
-	config.Duplicates = existing.CachedInfo().Config.Duplicates
+	config.Duplicates, config.FirstSeq = existing.CachedInfo().Config.Duplicates, existing.CachedInfo().Config.FirstSeq
 	_, err = js.CreateStream(ctx, config)
 	return err
 }
@@ -69,10 +72,35 @@ func (t Topic) abandoned(s *nats_js.StreamInfo) bool {
 	return err == nil && incarnation < t.Incarnation && t.Owner != "" && s.Config.Metadata[metadataOwner] == t.Owner && s.State.LastSeq == 0
 }
 
+// deleteAbandoned deletes the stream if its current leader confirms that it is abandoned; see confirmState.
+func (t Topic) deleteAbandoned(ctx context.Context, nc *nats.Conn, js nats_js.JetStream) error {
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	if err := t.purge(ctx, nc, 1); err != nil {
+		return err
+	}
+	existing, err := js.Stream(ctx, t.Stream)
+	if err != nil {
+		return err
+	}
+	switch info := existing.CachedInfo(); {
+	case info.Cluster != nil && info.Config.Replicas > 1 && info.Cluster.Leader == "":
+		return errNoLeader
+	case !t.abandoned(info):
+		return nil
+	}
+	return js.DeleteStream(ctx, t.Stream)
+}
+
 // deleteOwn deletes the stream of one shard if this cluster owns it, and it is not a later one with the same name, which
 // an older catalog does not know.
-func (t Topic) deleteOwn(ctx context.Context, js nats_js.JetStream) error {
+func (t Topic) deleteOwn(ctx context.Context, nc *nats.Conn, js nats_js.JetStream) error {
+	ctx, cancel := context.WithTimeout(ctx, deleteTimeout)
+	defer cancel()
 	existing, err := js.Stream(ctx, t.Stream)
+	if errors.As(t.explainOffline(ctx, nc, err), new(*DamageError)) { // an embedded server has only this cluster's streams
+		return js.DeleteStream(ctx, t.Stream)
+	}
 	if err != nil {
 		return err
 	}

@@ -122,6 +122,10 @@ func (r *reader) begin(ctx context.Context, after connector.Position) (from star
 	if s.incarnation != r.cfg.Topic.Incarnation {
 		return from, 0, r.recreated(s)
 	}
+	// The stream's end is wrong if NATS has cut a damaged block. A reader with a position notices that by itself.
+	if _, err := r.cfg.Topic.verifyFiles(ctx, r.nc, s.server, s.last+1, s.last); errors.Is(err, connector.ErrPermanent) {
+		return from, 0, err
+	}
 	switch r.cfg.Start.Kind {
 	case Latest:
 		from.sequence = s.last + 1

@@ -86,7 +86,7 @@ const (
 var ErrSizeRequired = errors.New("the NATS account requires a size limit; set one with --max-bytes")
 
 // Create creates the topic's streams. An identical existing stream is accepted. A stream that differs is
-// ErrTopicExists. If one stream of several fails, Create deletes the others, so repair a topic shard by shard.
+// ErrTopicExists. If one stream of several fails, Create deletes the others that are empty, so repair a topic shard by shard.
 func Create(ctx context.Context, nc *nats.Conn, t Topic) error {
 	t = t.Normalize()
 	if err := t.Validate(); err != nil {
@@ -99,7 +99,7 @@ func Create(ctx context.Context, nc *nats.Conn, t Topic) error {
 			continue
 		}
 		for _, created := range shards[:i] {
-			err = errors.Join(err, Delete(context.WithoutCancel(ctx), nc, created))
+			err = errors.Join(err, created.deleteEmpty(context.WithoutCancel(ctx), nc))
 		}
 		return err
 	}
@@ -111,7 +111,7 @@ func (t Topic) create(ctx context.Context, nc *nats.Conn) error {
 	if err != nil {
 		return fmt.Errorf("cannot create topic %s: %w", t.Name, err)
 	}
-	reopened, err := t.reopen(ctx, js)
+	reopened, err := t.reopen(ctx, nc, js)
 	if err == nil && !reopened {
 		_, err = js.CreateStream(ctx, t.config())
 	}
@@ -124,7 +124,7 @@ func (t Topic) create(ctx context.Context, nc *nats.Conn) error {
 		_, err = js.CreateStream(ctx, t.config())
 	}
 	if errors.Is(err, nats_js.ErrStreamNameAlreadyInUse) {
-		err = t.attach(ctx, js)
+		err = t.attach(ctx, nc, js)
 	}
 	if errors.Is(err, nats_js.ErrStreamNameAlreadyInUse) {
 		return fmt.Errorf("cannot create topic %s: stream %s: %w; delete the stream or choose another name", t.Name, t.Stream, ErrTopicExists)
@@ -231,7 +231,7 @@ func Delete(ctx context.Context, nc *nats.Conn, t Topic) error {
 	return t.eachShard(func(shard Topic) error {
 		js, err := jsdomain.New(nc)
 		if err == nil {
-			err = shard.deleteOwn(ctx, js)
+			err = shard.deleteOwn(ctx, nc, js)
 		}
 		if err != nil && !errors.Is(err, nats_js.ErrStreamNotFound) {
 			return fmt.Errorf("cannot delete topic %s: %w", t.Name, err)
@@ -284,7 +284,7 @@ func (t Topic) streamInfo(ctx context.Context, nc *nats.Conn) (state, error) {
 	case answer.notFound():
 		return state{}, fmt.Errorf("stream %s of topic %s: %w", t.Stream, t.Name, Gone(ctx, nc, ErrNoTopic))
 	case answer.Error != nil:
-		return state{}, fmt.Errorf("cannot look up stream %s: %w", t.Stream, answer.Error)
+		return state{}, fmt.Errorf("cannot look up stream %s: %w", t.Stream, t.explainOffline(ctx, nc, answer.Error))
 	}
 	if err := t.fit(answer.Config); err != nil {
 		return state{}, err

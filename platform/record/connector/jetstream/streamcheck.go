@@ -77,7 +77,8 @@ func (r *reader) hurry(forgets bool) {
 // decides reports whether an error is a definite result about the stream, as opposed to an unanswered request.
 func decides(err error) bool {
 	var lost *connector.DataLost
-	return errors.As(err, &lost) || errors.Is(err, ErrUnfit) || errors.Is(err, ErrNoTopic) || errors.Is(err, errAnew)
+	return errors.As(err, &lost) || errors.Is(err, ErrUnfit) || errors.Is(err, ErrNoTopic) || errors.Is(err, errAnew) ||
+		errors.Is(err, connector.ErrPermanent)
 }
 
 // errAnew means that the reader could not determine whether messages are missing before those it received. A new reader
@@ -144,6 +145,12 @@ func (r *reader) keepUp(ctx context.Context, s state) (moved bool, err error) {
 			return false, r.recount(ctx, s)
 		}
 		if there, err := r.nothingLeft(ctx, s); err != nil || there {
+			return false, err
+		}
+		if err := r.feed.verifyGap(ctx, s.last, r.feed.gaps.end && !r.feed.seesAll()); err != nil {
+			if err = r.feed.afterFailedCheck(ctx, err, leaderPause); errors.Is(err, errQuiet) {
+				err = nil
+			}
 			return false, err
 		}
 	}

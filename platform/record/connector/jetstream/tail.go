@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -84,6 +85,9 @@ func Tail(ctx context.Context, nc *nats.Conn, t Topic, o TailOptions, each func(
 
 func (t Topic) tail(ctx context.Context, nc *nats.Conn, from Offset, bound connector.Bound, each func(Found, Offset) error) error {
 	last, err := LastSequence(ctx, nc, t, allPartitions)
+	if err == nil && bound == connector.UntilEnd { // the leader reports a damaged last message as not found
+		err = t.verifyOnLeader(ctx, nc, max(last+1, from.Sequence), math.MaxUint64)
+	}
 	if err != nil {
 		return err
 	}

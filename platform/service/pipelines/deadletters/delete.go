@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	nats_js "github.com/nats-io/nats.go/jetstream"
 	"github.com/weirstream/weir/abi/frame"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -97,10 +97,6 @@ func (s *Service) dropMessages(ctx context.Context, p *catalog.Pipeline, t *cata
 		return err
 	}
 	topic := topics.Convert(t).Normalize()
-	stream, err := s.streamOf(ctx, topic)
-	if err != nil {
-		return err
-	}
 	var whole []uint64
 	key := catalog.Key(p.Namespace, p.Name)
 	err = s.Options.Topics.Scan(ctx, topic, topics.Range{UntilEnd: true}, func(m topics.Message) error {
@@ -116,15 +112,10 @@ func (s *Service) dropMessages(ctx context.Context, p *catalog.Pipeline, t *cata
 		whole = append(whole, m.Sequence)
 		return nil
 	})
-	for _, sequence := range whole {
-		if err == nil {
-			err = stream.DeleteMsg(ctx, sequence)
-		}
-		if errors.Is(err, nats_js.ErrMsgDeleteUnsuccessful) || errors.Is(err, nats_js.ErrMsgNotFound) {
-			err = nil // it was deleted concurrently
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	return jetstream.DeleteMessages(ctx, s.Options.Topics.Conn(), topic, whole)
 }
 
 // rowsOf counts the dead letters in a message, and reports whether all of them belong to the pipeline and can be
