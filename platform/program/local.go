@@ -34,6 +34,7 @@ func (p Program) Local() cli.Local {
 		Manifest:   moduleManifest,
 		Remains:    server.Remains,
 		Recover:    server.Recover,
+		Repair:     repairStreams,
 		RunDemo:    func(ctx context.Context, o cli.DemoOptions) error { return demo.Run(ctx, demo.Options(o)) },
 		Demos:      demo.Names(),
 		Connectors: connectors.Table(),
@@ -141,4 +142,16 @@ func moduleManifest(ctx context.Context, path string) ([]byte, error) {
 		return nil, err
 	}
 	return m.Manifest.Marshal()
+}
+
+func repairStreams(dataDir string, dryRun bool) (streams []cli.RepairedStream, _ error) {
+	repaired, err := server.RepairStreams(dataDir, dryRun)
+	for _, r := range repaired {
+		stream := cli.RepairedStream{Name: r.Stream, Cause: r.Cause}
+		for _, missing := range r.Missing {
+			stream.Missing = append(stream.Missing, missing.String())
+		}
+		streams = append(streams, stream)
+	}
+	return streams, err
 }

@@ -39,7 +39,15 @@ func (s *process) checks() []rpc.Check {
 		s.checkTopics(),
 		s.withIncompleteResults(s.withKnownFaults(rpc.CheckPipelines(s.node, s.stuckText, s.pipelines.Status.CheckpointProblem, s.pipelines.Status.WaitsFor, s.pipelines.Status.Outage))),
 		s.checkWAL(),
-		rpc.CheckCheckpoints(s.node, s.uncachedBlobs(), controller.ManifestName, controller.TotalBytes),
+		rpc.CheckCheckpoints(s.node, s.uncachedBlobs(), controller.ManifestName, controller.TotalBytes, false),
+		s.checkCatalogFiles(),
+		rpc.CheckCheckpoints(s.node, s.uncachedBlobs(), controller.ManifestName, controller.TotalBytes, true),
+		s.checkStoredTopics(),
+		s.checkHistory(),
+		s.checkDefinitions(),
+	}
+	if s.nats != nil {
+		checks = append(checks, s.checkStreams(false))
 	}
 	if s.tier != nil {
 		checks = append(checks, s.checkCheckpointLog())

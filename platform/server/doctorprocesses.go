@@ -38,7 +38,7 @@ func (s *process) answerSelfCheck(w http.ResponseWriter, r *http.Request) {
 		checks = append(checks, rpc.CheckBlobs(s.store, shownURL(s.clusterBlobURL())))
 	}
 	if revision, err := strconv.ParseUint(r.URL.Query().Get("revision"), 10, 64); err == nil && s.node != nil {
-		checks = append(checks, s.checkCatchUp(revision))
+		checks = append(checks, s.checkCatchUp(revision), s.checkCatalogFiles())
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), selfCheckTimeout)
 	defer cancel()

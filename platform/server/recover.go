@@ -1,9 +1,16 @@
 package server
 
 import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/weirstream/weir/platform/base/dirorigin"
+	"github.com/weirstream/weir/platform/base/durable"
+	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/raftmeta"
 )
 
@@ -23,4 +30,40 @@ func Recover(dataDir, id string) (raftmeta.Remains, error) {
 		err = dirorigin.Adopt(dataDir) // a recovery is a takeover
 	}
 	return remains, err
+}
+
+// RepairStreams is embednats.Repair for a server's data directory.
+func RepairStreams(dataDir string, dryRun bool) ([]embednats.Repaired, error) {
+	dir := filepath.Join(dataDir, "nats")
+	if _, err := os.Stat(dir); err != nil {
+		return nil, fmt.Errorf("%s is not the data directory of a server with embedded NATS: %w", dataDir, err)
+	}
+	lock, err := lockFile(filepath.Join(dataDir, "lock"))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s: %w; stop the server first", ErrInUse, dataDir, err)
+	}
+	repaired, err := embednats.Repair(dir, dryRun)
+	return repaired, errors.Join(err, unlockFile(lock))
+}
+
+// mayReplaceCatalog reports whether err is damage to a catalog of which the other two servers have copies.
+func (s *process) mayReplaceCatalog(err error) bool {
+	errno, ofSystem := errors.AsType[syscall.Errno](err)
+	return s.options.clustersNATS() && errors.Is(err, raftmeta.ErrDamaged) && (!ofSystem || errno == syscall.EIO || errno == syscall.ENOENT)
+}
+
+// retireCatalog moves a damaged catalog away as soon as the server can start without one, like a server with a new disk.
+func (s *process) retireCatalog(ctx context.Context, cause error) error {
+	s.log().Error("the catalog is damaged, and will be copied from the other servers", "error", cause)
+	if err := s.nats.AwaitAdmission(ctx); err != nil {
+		return errors.Join(cause, err)
+	}
+	retired, err := os.MkdirTemp(s.options.DataDir, "retired-")
+	if err == nil {
+		err = os.Rename(filepath.Join(s.options.DataDir, raftFolder), filepath.Join(retired, raftFolder))
+	}
+	if err != nil {
+		return errors.Join(cause, err)
+	}
+	return errors.Join(durable.SyncDir(retired), durable.SyncDir(s.options.DataDir))
 }

@@ -349,7 +349,11 @@ func (s *process) openNode(ctx context.Context) (err error) {
 	if err := s.protectRaft(&o); err != nil {
 		return err
 	}
-	s.node, err = raftmeta.Open(ctx, o)
+	if s.node, err = raftmeta.Open(ctx, o); s.mayReplaceCatalog(err) {
+		if err = s.retireCatalog(ctx, err); err == nil {
+			s.node, err = raftmeta.Open(ctx, o)
+		}
+	}
 	return err
 }
 

@@ -32,6 +32,8 @@ type Local struct {
 	// Remains and Recover open the data folder of a controller that does not run.
 	Remains func(dataDir string) (raftmeta.Remains, error)
 	Recover func(dataDir, id string) (raftmeta.Remains, error)
+	// Repair lists the damaged streams of a server that does not run, and repairs them unless dryRun is set.
+	Repair  func(dataDir string, dryRun bool) ([]RepairedStream, error)
 	RunDemo func(ctx context.Context, o DemoOptions) error
 	Demos   []string // that RunDemo knows
 	// Connectors are those that this program has.

@@ -11,11 +11,11 @@ import (
 )
 
 func (a *app) storeCommand() *cobra.Command {
-	return group("store", "Manage the ownership of the object store",
+	return group("store", "Manage the object store, and repair damaged streams",
 		`A cluster claims its object store automatically, and deletes only the objects that its
 catalog knows. A cluster that finds the claim of another cluster, or of a newer copy
 of its own data directory, runs no pipelines and deletes nothing.`,
-		a.storeClaim(), a.storeClean())
+		a.storeClaim(), a.storeClean(), a.storeRepair())
 }
 
 func (a *app) storeClaim() *cobra.Command {

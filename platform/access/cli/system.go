@@ -12,16 +12,21 @@ import (
 
 func (a *app) doctorCommand() *cobra.Command {
 	var o outputFormat
+	var request weirv1.DoctorRequest
 	cmd := &cobra.Command{
 		Use: "doctor", Short: "Check the health of the cluster",
 		Long: `Check disks, clocks, the catalog, NATS, durability settings, limits, topics and
 pipelines, and verify the latest checkpoints. Each finding includes a suggested fix.
-The exit code is 1 if any finding is an error.`,
-		Example: "  weir doctor\n  weir doctor -o json | jq '.[] | select(.severity == \"error\")'",
+The exit code is 1 if any finding is an error.
+
+With --full, the command also reads all stored data and verifies its checksums: every
+replica of every topic, the history of tiered topics, all checkpoints and savepoints,
+job graphs and modules. With three servers, damaged replicas are then repaired.`,
+		Example: "  weir doctor\n  weir doctor --full\n  weir doctor -o json | jq '.[] | select(.severity == \"error\")'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
 			p := a.startProgress(waiting("checking"))
-			r, err := c.system.Doctor(cmd.Context(), connect.NewRequest(&weirv1.DoctorRequest{}))
+			r, err := c.system.Doctor(cmd.Context(), connect.NewRequest(&request))
 			p.end()
 			if err != nil {
 				return fmt.Errorf("doctor: %w", err)
@@ -41,6 +46,7 @@ The exit code is 1 if any finding is an error.`,
 			return err
 		}),
 	}
+	cmd.Flags().BoolVar(&request.Full, "full", false, "also read and verify all stored data")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }

@@ -101,6 +101,9 @@ func CheckTopics(node *raftmeta.Node, conn *nats.Conn, embedded bool) Check {
 				continue
 			}
 			f := Finding{Error, fmt.Sprintf("topic %s: %v", name, err), "revert the change to the stream, or delete and recreate the topic"}
+			if errors.As(err, new(*jetstream.DamageError)) {
+				continue // the check of the stored data reports it
+			}
 			if errors.Is(err, jetstream.ErrNoTopic) {
 				f.Hint = "restore the stream from a backup, or restart the server to create an empty stream; pipelines that read the topic will " +
 					"then report the data loss"

@@ -62,6 +62,7 @@ type verifier struct {
 	blobs      blob.Store
 	totalBytes func(*snapshot.Manifest) int64
 	read       int64
+	full       bool // no budget applies
 	exists     map[string]bool
 }
 
@@ -70,7 +71,7 @@ func (v *verifier) verify(ctx context.Context, point recoveryPoint) error {
 	if err != nil {
 		return err
 	}
-	if size := v.totalBytes(m); point.latest && v.read+size <= verifyBytes {
+	if size := v.totalBytes(m); v.full || point.latest && v.read+size <= verifyBytes {
 		v.read += size
 		return snapshot.Verify(ctx, v.blobs, m)
 	}
@@ -86,13 +87,18 @@ func (v *verifier) verify(ctx context.Context, point recoveryPoint) error {
 	return nil
 }
 
-// CheckCheckpoints verifies the latest checkpoints, and checks that the objects of savepoints and older checkpoints exist.
-func CheckCheckpoints(node *raftmeta.Node, blobs blob.Store, manifestName func(uid string, cp catalog.Checkpoint) string, totalBytes func(*snapshot.Manifest) int64) Check {
-	return Check{Name: "checkpoints", Do: func(ctx context.Context) ([]Finding, error) {
-		ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
+// CheckCheckpoints verifies the latest checkpoints, and checks that the objects of savepoints and older checkpoints exist. With
+// full, it verifies all of them.
+func CheckCheckpoints(node *raftmeta.Node, blobs blob.Store, manifestName func(uid string, cp catalog.Checkpoint) string, totalBytes func(*snapshot.Manifest) int64, full bool) Check {
+	name, timeout := "checkpoints", verifyTimeout
+	if full {
+		name, timeout = "stored state", fullCheckLimit-checkLimit
+	}
+	return Check{Name: name, Full: full, Do: func(ctx context.Context) ([]Finding, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		var found []Finding
-		v, points, checked := verifier{blobs: blobs, totalBytes: totalBytes, exists: map[string]bool{}}, recoveryPoints(node.View(), manifestName), 0
+		v, points, checked := verifier{blobs: blobs, totalBytes: totalBytes, exists: map[string]bool{}, full: full}, recoveryPoints(node.View(), manifestName), 0
 		for _, point := range points {
 			err := v.verify(ctx, point)
 			if ctx.Err() != nil || len(found) == maxFindingsShown {
@@ -108,7 +114,7 @@ func CheckCheckpoints(node *raftmeta.Node, blobs blob.Store, manifestName func(u
 		}
 		text := fmt.Sprintf("%d checkpoints and savepoints are intact (%d MiB were read)", checked, v.read>>20)
 		if checked < len(points) {
-			text += fmt.Sprintf("; %d more were not checked, because the check is limited to %s", len(points)-checked, verifyTimeout)
+			text += fmt.Sprintf("; %d more were not checked, because the check is limited to %s", len(points)-checked, timeout)
 		}
 		return []Finding{{OK, text, ""}}, nil
 	}}

@@ -2,8 +2,11 @@ package rpc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
+	"slices"
+	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -16,6 +19,8 @@ import (
 const (
 	// checkLimit bounds the doctor's checks, which run concurrently.
 	checkLimit = 12 * time.Second
+	// fullCheckLimit replaces it for the checks that read all stored data.
+	fullCheckLimit = 24 * time.Hour
 	// checkGrace is how long a check can take to return after its deadline, before it is abandoned.
 	checkGrace = 500 * time.Millisecond
 )
@@ -41,11 +46,16 @@ type Finding struct {
 // itself could not be made.
 type Check struct {
 	Name string
+	// Full means that the check reads all data of its kind, and runs only on request.
+	Full bool
 	Do   func(context.Context) ([]Finding, error)
 }
 
 // systemHandler answers SystemService.
-type systemHandler struct{ deps Deps }
+type systemHandler struct {
+	deps      Deps
+	fullCheck sync.Mutex
+}
 
 func (h *systemHandler) GetVersion(context.Context, *connect.Request[weirv1.GetVersionRequest]) (*connect.Response[weirv1.GetVersionResponse], error) {
 	return connect.NewResponse(&weirv1.GetVersionResponse{
@@ -54,12 +64,24 @@ func (h *systemHandler) GetVersion(context.Context, *connect.Request[weirv1.GetV
 	}), nil
 }
 
-func (h *systemHandler) Doctor(ctx context.Context, _ *connect.Request[weirv1.DoctorRequest]) (*connect.Response[weirv1.DoctorResponse], error) {
+func (h *systemHandler) Doctor(ctx context.Context, r *connect.Request[weirv1.DoctorRequest]) (*connect.Response[weirv1.DoctorResponse], error) {
 	out := &weirv1.DoctorResponse{}
-	for i, found := range Examine(ctx, h.deps.Checks) {
-		for _, f := range found {
-			out.Findings = append(out.Findings, &weirv1.Finding{Severity: f.Severity, Check: h.deps.Checks[i].Name, Text: f.Text, Hint: f.Hint})
+	run := func(full bool, limit time.Duration) {
+		checks := slices.DeleteFunc(slices.Clone(h.deps.Checks), func(c Check) bool { return c.Full != full })
+		for i, found := range examineWithin(ctx, checks, limit) {
+			for _, f := range found {
+				out.Findings = append(out.Findings, &weirv1.Finding{Severity: f.Severity, Check: checks[i].Name, Text: f.Text, Hint: f.Hint})
+			}
 		}
+	}
+	if r.Msg.GetFull() {
+		if !h.fullCheck.TryLock() {
+			return nil, connect.NewError(connect.CodeResourceExhausted, errors.New("another full check is running; retry when it has finished"))
+		}
+		defer h.fullCheck.Unlock()
+	}
+	if run(false, checkLimit); r.Msg.GetFull() {
+		run(true, fullCheckLimit)
 	}
 	return connect.NewResponse(out), nil
 }
@@ -67,7 +89,11 @@ func (h *systemHandler) Doctor(ctx context.Context, _ *connect.Request[weirv1.Do
 // Examine runs checks concurrently, and returns at least one finding for each. It does not wait for a check that hangs,
 // for example in a system call on a failed disk.
 func Examine(ctx context.Context, checks []Check) [][]Finding {
-	ctx, cancel := context.WithTimeout(ctx, checkLimit)
+	return examineWithin(ctx, checks, checkLimit)
+}
+
+func examineWithin(ctx context.Context, checks []Check, limit time.Duration) [][]Finding {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	results := make([]chan []Finding, len(checks))
 	for i, c := range checks {

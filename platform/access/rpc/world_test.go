@@ -101,7 +101,7 @@ func newWorldWith(t *testing.T, change func(*rpc.Deps)) *world {
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("weir_up 1\n")) }),
 		Checks: []rpc.Check{
 			rpc.CheckDisk(t.TempDir()), rpc.CheckNATS(w.conn, func() string { return "" }, func() (int64, int64) { return 0, 0 }), rpc.CheckTopics(w.node, w.conn, true), rpc.CheckRaft(w.node),
-			rpc.CheckClock(w.node, time.Now), rpc.CheckCheckpoints(w.node, w.blobs, controller.ManifestName, controller.TotalBytes),
+			rpc.CheckClock(w.node, time.Now), rpc.CheckCheckpoints(w.node, w.blobs, controller.ManifestName, controller.TotalBytes, false),
 			rpc.CheckPipelines(w.node, w.pipelines.Options.Stuck, w.pipelines.Status.CheckpointProblem, w.pipelines.Status.WaitsFor, w.pipelines.Status.Outage),
 		},
 	}

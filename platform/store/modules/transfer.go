@@ -43,3 +43,6 @@ func (s *Store) Keep(ctx context.Context, whole, text []byte) (Digest, error) {
 	}
 	return digest, nil
 }
+
+// ObjectName returns the name of the object that contains a module with its assets.
+func ObjectName(digest string) string { return name(digest) }

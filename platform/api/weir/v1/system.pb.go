@@ -785,7 +785,9 @@ func (x *GetVersionResponse) GetClusterId() string {
 }
 
 type DoctorRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Also read all stored data and verify its checksums: topics, their history, state and definitions.
+	Full          bool `protobuf:"varint,1,opt,name=full,proto3" json:"full,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -818,6 +820,13 @@ func (x *DoctorRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use DoctorRequest.ProtoReflect.Descriptor instead.
 func (*DoctorRequest) Descriptor() ([]byte, []int) {
 	return file_weir_v1_system_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *DoctorRequest) GetFull() bool {
+	if x != nil {
+		return x.Full
+	}
+	return false
 }
 
 type Finding struct {
@@ -1008,8 +1017,9 @@ const file_weir_v1_system_proto_rawDesc = "" +
 	"\tabi_major\x18\x03 \x01(\rR\babiMajor\x12\x1b\n" +
 	"\tabi_minor\x18\x04 \x01(\rR\babiMinor\x12\x1d\n" +
 	"\n" +
-	"cluster_id\x18\x05 \x01(\tR\tclusterId\"\x0f\n" +
-	"\rDoctorRequest\"\xdf\x01\n" +
+	"cluster_id\x18\x05 \x01(\tR\tclusterId\"#\n" +
+	"\rDoctorRequest\x12\x12\n" +
+	"\x04full\x18\x01 \x01(\bR\x04full\"\xdf\x01\n" +
 	"\aFinding\x125\n" +
 	"\bseverity\x18\x01 \x01(\x0e2\x19.weir.v1.Finding.SeverityR\bseverity\x12\x14\n" +
 	"\x05check\x18\x02 \x01(\tR\x05check\x12\x12\n" +
