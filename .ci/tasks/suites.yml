@@ -189,6 +189,12 @@ tasks:
     cmds:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run ThreeServersSoak -args -soak {{.TIME | default "1h"}}
 
+  chaos:disk:
+    desc: 'Damage a file of one server, or let its writes fail, on one server and on three (requires strace): task chaos:disk SEEDS=200'
+    env: {WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
+    cmds:
+      - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run TestDiskFaults -args -disk-fault-seeds {{.SEEDS | default 200}}
+
   chaos:versions:
     desc: 'Run the cluster chaos test with half of the workers at an earlier commit: task chaos:versions REV=HEAD~10'
     deps: ['guests:bench']
