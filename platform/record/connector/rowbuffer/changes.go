@@ -1,6 +1,8 @@
 package rowbuffer
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/record/batch"
 )
@@ -9,7 +11,11 @@ import (
 // the time and change kind of each row.
 func EncodeChanges(e *frame.StoredEncoder, b *batch.Batch) ([]byte, error) {
 	stored := frame.Stored{Schema: b.Schema, Rows: b.Physical(), Columns: b.Columns, Times: b.Times, Kinds: b.Kinds, Selection: b.Sel}
-	return e.Append(nil, &stored, frame.CodecS2)
+	encoded, err := e.Append(nil, &stored, frame.CodecS2)
+	if cap(encoded) > len(encoded)+len(encoded)/4 { // the encoder allocates the uncompressed size, and sinks count only the length
+		encoded = slices.Clone(encoded)
+	}
+	return encoded, err
 }
 
 // DecodeChanges returns the batch that EncodeChanges encoded.
