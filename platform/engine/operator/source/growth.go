@@ -59,7 +59,7 @@ func (g *growth) look(ctx context.Context, o *Operator, source connector.Discove
 			}
 			s := &split{id: all[i].ID, meter: o.ctx.Meter, lagEvery: cmp.Or(o.deps.LagEvery, DefaultLagEvery), progress: progress{Position: r.Position()}}
 			s.filter = o.newFilter(s, r)
-			s.start(ctx, r, &o.fetchRows, o.ctx.Wake)
+			s.start(ctx, r, o.readAhead, &o.fetchRows, o.ctx.Wake)
 			g.mu.Lock()
 			g.found = append(g.found, s)
 			g.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/valuerange"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -54,7 +55,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	who := connector.Caller{PipelineUID: ctx.PipelineUID, Follows: ctx.Tracer != nil}
 	background, stop := ctx.Life(connector.WithRetryListener(connector.For(context.Background(), who), ctx.Meter.Hear))
-	o.life, o.stop = background, stop
+	o.life, o.stop, o.readAhead = background, stop, readahead.New(ctx.Memory)
 	defer func() { err = operator.UnlessCanceled(background, err) }()
 	answer := operator.NewWait(ctx.Meter, "waiting for a response")
 	answer.Begin()
@@ -220,7 +221,7 @@ func (o *Operator) openReaders(ctx context.Context) error {
 			s.reader = r
 			continue
 		}
-		s.start(ctx, r, &o.fetchRows, o.ctx.Wake) // even if another reader fails; it stops with the operator
+		s.start(ctx, r, o.readAhead, &o.fetchRows, o.ctx.Wake) // even if another reader fails; it stops with the operator
 	}
 	return cmp.Or(errs...) // the other errors are the same
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/valuerange"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -109,6 +110,8 @@ type Operator struct {
 	config Config
 	column int // of event times, or -1
 	dead   *deadletter.Writer
+
+	readAhead *readahead.Budget
 
 	upserts      bool // rows replace each other by key
 	placeholders *placeholderGuard

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
@@ -103,9 +104,10 @@ type split struct {
 	queue  chan fetched
 	done   chan struct{} // closed when the goroutine has ended
 
-	mu    sync.Mutex
-	bytes int // in queue
-	room  chan struct{}
+	mu     sync.Mutex
+	bytes  int               // in queue
+	budget *readahead.Budget // of all splits of the task
+	room   chan struct{}
 
 	since int64 // since when something waits, about, by the task's clock; 0: nothing does
 
@@ -183,8 +185,8 @@ func (f *fetched) records() int64 {
 }
 
 // start begins to read; s owns the reader from here on.
-func (s *split) start(ctx context.Context, r connector.Reader, fetchRows *atomic.Int64, wake func()) {
-	s.reader = r
+func (s *split) start(ctx context.Context, r connector.Reader, budget *readahead.Budget, fetchRows *atomic.Int64, wake func()) {
+	s.reader, s.budget = r, budget
 	s.queue = make(chan fetched, maxQueued)
 	s.room = make(chan struct{}, 1)
 	s.done = make(chan struct{})
@@ -224,6 +226,7 @@ func (s *split) enqueue(ctx context.Context, fetches []fetched, wake func()) boo
 		s.mu.Lock()
 		s.bytes += f.Bytes
 		s.mu.Unlock()
+		s.budget.Add(f.Bytes)
 		s.queued.Add(f.records())
 		s.behind.Store(f.Lag)
 		s.showLag()
@@ -284,7 +287,7 @@ func (s *split) count(ctx context.Context) {
 func (s *split) awaitRoom(ctx context.Context, limit *fetchLimit) bool {
 	for {
 		s.mu.Lock()
-		full := s.bytes >= maxQueuedBytes || limit.farAhead(len(s.queue))
+		full := s.bytes >= maxQueuedBytes || limit.farAhead(len(s.queue)) || s.bytes > 0 && s.budget.Full()
 		s.mu.Unlock()
 		if !full {
 			return ctx.Err() == nil
@@ -320,6 +323,7 @@ func (s *split) dequeue() (f fetched, ok bool) {
 	s.mu.Lock()
 	s.bytes -= f.Bytes
 	s.mu.Unlock()
+	s.budget.Add(-f.Bytes)
 	select {
 	case s.room <- struct{}{}:
 	default:

@@ -206,6 +206,7 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 	if cfg.NewDecoder, err = layout.decoders(env, name, options); err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
+	cfg.Memory = env.Memory
 	cfg.Projector = newProjector(env, v, &cfg, &layout, name, options)
 	cfg.Project = func(columns *schema.Schema) (format.Decoder, error) {
 		return formats.NewDecoder(name, columns, options)

@@ -11,11 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 )
 
 // fetcher fetches the open partitions from the brokers and passes the raw data to their readers. It pauses a partition whose reader is
 // lagging. The Kafka client's own consumer first builds a struct for each record, which costs more than decoding it.
 type fetcher struct {
+	budget    *readahead.Budget
 	client    *client
 	isolation int8
 	ctx       context.Context
@@ -44,12 +47,13 @@ type feed struct {
 	leaderEpoch int32
 	stopped     bool // the reader must handle an error first
 	reported    bool // a page has been received
+	paused      bool // the last check found no room
 	uncommitted bool // the latest page reported an open transaction
 	turn        int  // incremented when the reader moves to another offset
 }
 
-func newFetcher(c *client, uncommitted bool) *fetcher {
-	f := &fetcher{client: c, isolation: 1, feeds: make(map[int32]*feed), brokers: make(map[int32]chan struct{})}
+func newFetcher(c *client, uncommitted bool, account *memory.Account) *fetcher {
+	f := &fetcher{client: c, budget: readahead.New(account), isolation: 1, feeds: make(map[int32]*feed), brokers: make(map[int32]chan struct{})}
 	if uncommitted {
 		f.isolation = 0
 	}
@@ -71,6 +75,7 @@ func (f *fetcher) open(partition int32, offset int64) *feed {
 func (fd *feed) again(offset int64) {
 	fd.mu.Lock()
 	defer fd.mu.Unlock()
+	fd.budget.Add(-fd.bytes)
 	fd.pages, fd.bytes, fd.offset, fd.epoch, fd.leader, fd.stopped = nil, 0, offset, -1, -1, false
 	fd.turn++
 	fd.locate()
@@ -81,6 +86,8 @@ func (fd *feed) close() {
 	fd.mu.Lock()
 	defer fd.mu.Unlock()
 	delete(fd.feeds, fd.partition)
+	fd.budget.Add(-fd.bytes)
+	fd.pages, fd.bytes = nil, 0
 }
 
 var locateRetry = backoff.Policy{Initial: retryEvery, Max: time.Second}
@@ -197,7 +204,7 @@ func (f *fetcher) request(broker int32, begin int) (*kmsg.FetchRequest, []questi
 	topic.Topic, topic.TopicID = f.client.topic, f.id
 	var asked []question
 	for _, fd := range f.feeds {
-		if fd.leader == broker && !fd.stopped && fd.bytes < aheadBytes {
+		if fd.leader == broker && !fd.stopped && fd.hasRoom() {
 			asked = append(asked, question{fd, fd.offset, fd.turn})
 		}
 	}
@@ -272,10 +279,17 @@ func (fd *feed) add(p *kmsg.FetchResponseTopicPartition) {
 	fd.uncommitted, fd.reported = pg.uncommitted(), true
 	fd.pages = append(fd.pages, pg)
 	fd.bytes += len(pg.rest)
+	fd.budget.Add(len(pg.rest))
 	select {
 	case fd.ready <- struct{}{}:
 	default:
 	}
+}
+
+// hasRoom reports whether the partition can fetch more. The caller holds the lock.
+func (fd *feed) hasRoom() bool {
+	fd.paused = fd.bytes >= aheadBytes || fd.bytes > 0 && fd.budget.Full()
+	return !fd.paused
 }
 
 // fail queues an error for the reader. The caller holds the lock.
@@ -299,8 +313,9 @@ func (fd *feed) pop() (page, bool) {
 	first := fd.pages[0]
 	fd.pages[0] = page{}
 	fd.pages = fd.pages[1:]
-	full := fd.bytes >= aheadBytes
-	if fd.bytes -= len(first.rest); full && fd.bytes < aheadBytes && fd.leader >= 0 {
+	fd.bytes -= len(first.rest)
+	fd.budget.Add(-len(first.rest))
+	if fd.paused && fd.hasRoom() && fd.leader >= 0 {
 		fd.signal(fd.leader)
 	}
 	return first, true

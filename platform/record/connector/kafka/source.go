@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 	"github.com/weirstream/weir/platform/record/format"
@@ -64,8 +65,9 @@ type SourceConfig struct {
 	Start           Start
 	// Group, if set, is the consumer group to which offsets are committed at checkpoints, for monitoring tools.
 	Group       string
-	Bounded     bool // stops at the end offsets that were current when the source was opened
-	Uncommitted bool // also returns records of open and aborted transactions
+	Memory      *memory.Account // for the records that are fetched ahead
+	Bounded     bool            // stops at the end offsets that were current when the source was opened
+	Uncommitted bool            // also returns records of open and aborted transactions
 	OnDataLost  connector.LostPolicy
 	// DiscoverEvery is the partition discovery interval.
 	DiscoverEvery time.Duration
@@ -107,7 +109,7 @@ func NewSource(cfg SourceConfig) (*Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Source{cfg: cfg, client: cl, fetcher: newFetcher(cl, cfg.Uncommitted)}, nil
+	return &Source{cfg: cfg, client: cl, fetcher: newFetcher(cl, cfg.Uncommitted, cfg.Memory)}, nil
 }
 
 // Splits returns the partitions in numeric order.

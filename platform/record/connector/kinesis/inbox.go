@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
@@ -28,6 +29,7 @@ type reading struct {
 	bounded  bool
 	skipLoss bool
 	log      *slog.Logger
+	budget   *readahead.Budget
 }
 
 // place is the read position in a shard.
@@ -274,6 +276,7 @@ func (b *inbox) fetched(s *shard, got page, checked int64, all listing) bool {
 	}
 	for i := range got.records {
 		s.bytes += got.records[i].size()
+		b.cfg.budget.Add(got.records[i].size())
 	}
 	if s.waiting = append(s.waiting, got.records...); len(s.waiting) == 0 && checked > s.place.Checked {
 		b.advanced = b.advanced || checked > s.place.Arrived
@@ -424,6 +427,7 @@ func (b *inbox) give(s *shard) messaging.Message {
 	}
 	b.rest, s.place = nil, after(r)
 	s.bytes -= r.size()
+	b.cfg.budget.Add(-r.size())
 	*r = record{} // the caller now owns its memory
 	s.waiting = s.waiting[1:]
 	b.end(s)
@@ -457,4 +461,8 @@ func (b *inbox) Ack(uint64) error { return nil }
 func (b *inbox) Close() {
 	b.stop()
 	b.wait.Wait()
+	for _, s := range b.shards {
+		b.cfg.budget.Add(-s.bytes)
+		s.bytes = 0
+	}
 }

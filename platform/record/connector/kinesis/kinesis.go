@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/store/blob/awsconfig"
 )
 
@@ -137,7 +138,7 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 			return "", nil, spec.Fault("start", "invalid start position %q: expected earliest, latest, or a time such as 2026-01-02T15:04:05Z", start)
 		}
 	}
-	if cfg.poll < leastPoll {
+	if cfg.budget = readahead.New(env.Memory); cfg.poll < leastPoll {
 		return "", nil, spec.Fault("poll", "must be at least %s, because Kinesis allows only five reads per second per shard", leastPoll)
 	}
 	return "stream " + t.String(), func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {

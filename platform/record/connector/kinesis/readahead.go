@@ -3,7 +3,7 @@ package kinesis
 // Limits of reading ahead. A page can have 10 MB, so the shards share a budget, and request only as many records as fit.
 const (
 	aheadRecords = 2000     // of a shard, above which nothing more is requested
-	aheadBytes   = 32 << 20 // of all shards; as much again can be in flight
+	aheadBytes   = 32 << 20 // of all shards, if the memory budget allows it; as much again can be in flight
 	// minPageRecords lets a page advance even if it starts with the last record that was read.
 	minPageRecords = 2
 	// pageGrowth limits how much larger a page is than the one before, in case later records are larger.
@@ -15,7 +15,7 @@ const (
 func (r *record) size() int { return len(r.Data) + len(r.PartitionKey) + recordOverhead }
 
 // share returns the bytes that one shard may read ahead. The lock is held.
-func (b *inbox) share() int { return aheadBytes / max(b.reading, 1) }
+func (b *inbox) share() int { return b.cfg.budget.Limit(2*aheadBytes) / 2 / max(b.reading, 1) }
 
 // pageLimit returns how many records to request next. limit was requested last, or is 0, and got was returned.
 func (b *inbox) pageLimit(limit int, got []record) int {

@@ -12,10 +12,11 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// The inbox stops reading from the network while its queue exceeds one of these limits.
+// The inbox stops reading from the network while its queue exceeds one of these limits, or its memory budget.
 const (
 	maxQueuedMessages = 4096
 	maxQueuedBytes    = 16 << 20
@@ -49,15 +50,16 @@ type inbox struct {
 	mu          sync.Mutex
 	queue       []*paho.Publish
 	queuedBytes int
-	received    uint64 // messages queued so far
-	committed   uint64 // messages contained in committed checkpoints
+	budget      *readahead.Budget // nil once the inbox is closed
+	received    uint64            // messages queued so far
+	committed   uint64            // messages contained in committed checkpoints
 	unacked     []unacked
 	foreign     string // the topic of the first discarded message that no filter of this source matches
 }
 
 func newInbox(s *subscription, previous string) *inbox {
 	return &inbox{
-		subscription: s, previous: previous, session: state.NewInMemory(), pinger: paho.NewDefaultPinger(),
+		subscription: s, budget: readahead.New(s.memory), previous: previous, session: state.NewInMemory(), pinger: paho.NewDefaultPinger(),
 		arrived: make(chan struct{}, 1), consumed: make(chan struct{}, 1), backlogged: make(chan struct{}, 1),
 	}
 }
@@ -80,6 +82,7 @@ func (in *inbox) enqueue(r paho.PublishReceived) (bool, error) {
 	if in.subscription.owns(p) {
 		in.queue = append(in.queue, p)
 		in.queuedBytes += len(p.Payload)
+		in.budget.Add(len(p.Payload))
 		in.received++
 		signal(in.arrived)
 	} else if in.foreign == "" && (in.previous == "" || !matches(in.previous, p.Topic)) {
@@ -105,7 +108,16 @@ func (in *inbox) sendAcks() error {
 func (in *inbox) full() bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	return len(in.queue) >= maxQueuedMessages || in.queuedBytes >= maxQueuedBytes
+	return len(in.queue) >= maxQueuedMessages || in.queuedBytes >= maxQueuedBytes || in.budget.Full()
+}
+
+// Close disconnects, and releases the queue's memory.
+func (in *inbox) Close() {
+	in.client.Close()
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.budget.Add(-in.queuedBytes)
+	in.budget = nil
 }
 
 // throttle blocks while the queue is full. Ping responses cannot be read meanwhile, which must not count as a timeout.
@@ -130,6 +142,7 @@ func (in *inbox) dequeue() *paho.Publish {
 	p := in.queue[0]
 	in.queue[0], in.queue = nil, in.queue[1:]
 	in.queuedBytes -= len(p.Payload)
+	in.budget.Add(-len(p.Payload))
 	signal(in.consumed)
 	return p
 }

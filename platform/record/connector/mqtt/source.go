@@ -14,6 +14,7 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/eclipse/paho.golang/paho"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
@@ -33,6 +34,7 @@ type subscription struct {
 	clientID string // empty unless configured
 	expiry   time.Duration
 	onLoss   connector.LostPolicy
+	memory   *memory.Account
 	gap      *connector.DataLost // a lost session that has not been reported yet
 	// foreignReported is set once a message of another client's subscription has been reported.
 	foreignReported bool
@@ -40,7 +42,7 @@ type subscription struct {
 
 func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
 	b, err := brokerOf(spec, env, v)
-	s := &subscription{broker: b, filter: v.Text("topic"), clientID: v.Text("client_id"), expiry: v.Duration("keep_for"), onLoss: connector.LostPolicy(v.Text("on_data_lost"))}
+	s := &subscription{broker: b, memory: env.Memory, filter: v.Text("topic"), clientID: v.Text("client_id"), expiry: v.Duration("keep_for"), onLoss: connector.LostPolicy(v.Text("on_data_lost"))}
 	if invalid := validateFilter(s.filter); err == nil && invalid != nil {
 		err = spec.Fault("topic", "%v", invalid)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
@@ -77,6 +78,8 @@ type server struct {
 	dial           func(ctx context.Context, network, address string) (net.Conn, error)
 	// existed is set once the queue or exchange has been found. If it disappears later, its owner may declare it again.
 	existed atomic.Bool
+	memory  *memory.Account
+	fitting atomic.Int64 // see deliveryQueue
 }
 
 func serverOf(spec connector.Spec, env connector.Env, v connector.Values) (*server, error) {
@@ -88,7 +91,7 @@ func serverOf(spec connector.Spec, env connector.Env, v connector.Values) (*serv
 		return nil, spec.Fault("url", "the URL must not contain a password: store it with weir secret set NAME and set password to ${secret:NAME}")
 	}
 	secure, err := tlsoptions.Of(spec, v, u.Scheme, "amqps")
-	return &server{url: u.String(), host: u.Host, user: v.Text("username"), password: v.Text("password"), tls: secure, dial: env.Dial}, err
+	return &server{url: u.String(), host: u.Host, user: v.Text("username"), password: v.Text("password"), tls: secure, dial: env.Dial, memory: env.Memory}, err
 }
 
 // link is a connection with a channel.
@@ -97,18 +100,22 @@ type link struct {
 	conn    *amqp091.Connection
 	channel *amqp091.Channel
 	closed  chan *amqp091.Error
+	inbound *deliveryQueue // nil unless the link consumes
 }
 
-func (s *server) connect(ctx context.Context) (*link, error) {
-	conn, err := s.login(ctx)
+func (s *server) connect(ctx context.Context) (*link, error) { return s.open(ctx, nil) }
+
+// open returns a link that stops reading while a queue is full. The queue can be nil.
+func (s *server) open(ctx context.Context, queue *deliveryQueue) (*link, error) {
+	conn, err := s.login(ctx, queue)
 	if errors.Is(err, amqp091.ErrCredentials) {
 		// The server closed the connection without a reason, which a server that is crashing also does. A retry distinguishes the cases.
-		conn, err = s.login(ctx)
+		conn, err = s.login(ctx, queue)
 	}
 	if err != nil {
 		return nil, s.explain(err)
 	}
-	l := &link{server: s, conn: conn, closed: make(chan *amqp091.Error, 1)}
+	l := &link{server: s, conn: conn, inbound: queue, closed: make(chan *amqp091.Error, 1)}
 	if l.channel, err = conn.Channel(); err != nil {
 		_ = conn.Close()
 		return nil, s.explain(err)
@@ -117,7 +124,7 @@ func (s *server) connect(ctx context.Context) (*link, error) {
 	return l, nil
 }
 
-func (s *server) login(life context.Context) (*amqp091.Connection, error) {
+func (s *server) login(life context.Context, queue *deliveryQueue) (*amqp091.Connection, error) {
 	awaited := func() bool { return true }
 	defer func() { awaited() }()
 	cfg := amqp091.Config{
@@ -129,6 +136,9 @@ func (s *server) login(life context.Context) (*amqp091.Connection, error) {
 			c, err := s.dial(ctx, network, address)
 			if err != nil {
 				return nil, database.Unreachable{Err: err}
+			}
+			if queue != nil {
+				c = throttledConn{c, queue}
 			}
 			awaited = context.AfterFunc(life, func() { _ = c.Close() }) // a server may never respond
 			return c, c.SetDeadline(time.Now().Add(connectFor))         // for the login; heartbeats extend it
@@ -171,4 +181,9 @@ func (s *server) permanent(e *amqp091.Error) bool {
 }
 
 // Close closes the connection. The broker requeues unacknowledged messages.
-func (l *link) Close() { _ = l.conn.CloseDeadline(time.Now().Add(connectFor)) }
+func (l *link) Close() {
+	if l.inbound != nil {
+		l.inbound.end(true) // so that the broker's response is read
+	}
+	_ = l.conn.CloseDeadline(time.Now().Add(connectFor))
+}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
@@ -37,16 +38,17 @@ func subscriptionOf(v connector.Values) connector.Subscription {
 // inbox takes messages from a queue.
 type inbox struct {
 	*link
-	deliveries  <-chan amqp091.Delivery
-	ahead       *amqp091.Delivery // received early to check whether a message is available
-	withholding *withholding      // nil unless the reader never acknowledges
+	withholding *withholding // nil unless the reader never acknowledges
 
 	mu    sync.Mutex // Ack is called from another goroutine
 	acked uint64
 }
 
 func (s *server) consume(ctx context.Context, queue string, most int, adHoc bool) (messaging.Inbox, error) {
-	l, err := s.connect(ctx)
+	if fitting := int(s.fitting.Load()); fitting > 0 {
+		most = min(most, fitting)
+	}
+	l, err := s.open(ctx, newDeliveryQueue(readahead.New(s.memory), &s.fitting))
 	if err != nil {
 		return nil, err
 	}
@@ -57,13 +59,15 @@ func (s *server) consume(ctx context.Context, queue string, most int, adHoc bool
 	if adHoc {
 		in.withholding = &withholding{link: l, queue: queue, limit: maxWithheld}
 	}
+	var deliveries <-chan amqp091.Delivery
 	if err == nil {
-		in.deliveries, err = l.channel.Consume(queue, "", false, false, false, false, nil)
+		deliveries, err = l.channel.Consume(queue, "", false, false, false, false, nil)
 	}
 	if err != nil {
 		l.Close()
 		return nil, s.explain(err)
 	}
+	go l.inbound.fill(l.channel, deliveries) // ends with the connection
 	s.existed.Store(true)
 	return in, nil
 }
@@ -75,23 +79,17 @@ var (
 
 // Receive returns the next message.
 func (in *inbox) Receive(ctx context.Context) (messaging.Message, error) {
-	d := in.ahead
-	in.ahead = nil
-	if d == nil {
-		select {
-		case got, ok := <-in.deliveries:
-			if !ok {
-				if err := in.withholding.failure(); err != nil {
-					return messaging.Message{}, err
-				}
-				return messaging.Message{}, in.why()
-			}
-			d = &got
-		case <-ctx.Done():
-			return messaging.Message{}, ctx.Err()
-		}
+	d, ok, err := in.inbound.take(ctx)
+	if err != nil {
+		return messaging.Message{}, err
 	}
-	in.withholding.start(d)
+	if !ok {
+		if err := in.withholding.failure(); err != nil {
+			return messaging.Message{}, err
+		}
+		return messaging.Message{}, in.why()
+	}
+	in.withholding.start(&d)
 	m := messaging.Message{Record: format.Record{Key: []byte(d.RoutingKey), Value: d.Body, TimeMicros: time.Now().UnixMicro()}, Sequence: d.DeliveryTag}
 	if !d.Timestamp.IsZero() {
 		m.TimeMicros = d.Timestamp.UnixMicro()
@@ -121,20 +119,7 @@ func (l *link) why() error {
 }
 
 // Waits reports whether another message is available.
-func (in *inbox) Waits() bool {
-	if in.ahead != nil {
-		return true
-	}
-	select {
-	case d, ok := <-in.deliveries:
-		if ok {
-			in.ahead = &d
-		}
-		return ok
-	default:
-		return false
-	}
-}
+func (in *inbox) Waits() bool { return !in.inbound.empty() }
 
 // Ack acknowledges the first n messages, whose delivery tags are 1 to n.
 func (in *inbox) Ack(n uint64) error {

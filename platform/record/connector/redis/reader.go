@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,6 +31,7 @@ type reader struct {
 	fresh   bool       // nothing was read yet, and entries trimmed before the first read are not lost
 	behind  bool       // the last read returned a full batch
 	drained bool       // the last read reached the end of the stream
+	count   int        // the most entries of the next read; 0 means firstCount
 	skipped *connector.DataLost
 	trouble database.ReadRetry
 }
@@ -117,10 +119,35 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		}
 		r.trouble.Over()
 		idle := r.drained && len(entries) == 0 && r.skipped == nil
-		r.behind = fetchsize.From(ctx).Reached(len(entries)) || len(entries) == fetchsize.Full
+		r.behind = fetchsize.From(ctx).Reached(len(entries)) || len(entries) == r.maxEntries()
+		r.weigh(entries)
 		if r.drained = !r.behind; !idle {
 			return r.fetch(entries)
 		}
+	}
+}
+
+// XREAD limits only the number of entries, so the reader derives that number from the sizes that it has seen.
+const (
+	readBytes  = 4 << 20
+	firstCount = 16
+	// countGrowth limits how much larger a read is than the one before, in case later entries are larger.
+	countGrowth = 16
+)
+
+func (r *reader) maxEntries() int { return cmp.Or(r.count, firstCount) }
+
+// weigh sets the size of the next read.
+func (r *reader) weigh(entries []goredis.XMessage) {
+	size := 0
+	for _, e := range entries {
+		for name, value := range e.Values {
+			text, _ := value.(string)
+			size += len(name) + len(text)
+		}
+	}
+	if size > 0 {
+		r.count = max(min(readBytes/(size/len(entries)+1), countGrowth*r.maxEntries(), fetchsize.Full), 1)
 	}
 }
 
@@ -160,7 +187,7 @@ func (r *reader) poll(ctx context.Context) (entries []goredis.XMessage, err erro
 func (r *reader) read(ctx context.Context) (entries []goredis.XMessage, info streamInfo, err error) {
 	err = r.client.call(ctx, func() error {
 		pipe := r.client.Pipeline()
-		read := pipe.XRead(ctx, &goredis.XReadArgs{Streams: []string{r.cfg.Stream, r.at.String()}, Count: int64(fetchsize.From(ctx).Room(0)), Block: -1})
+		read := pipe.XRead(ctx, &goredis.XReadArgs{Streams: []string{r.cfg.Stream, r.at.String()}, Count: int64(min(fetchsize.From(ctx).Room(0), r.maxEntries())), Block: -1})
 		state := pipe.XInfoStream(ctx, r.cfg.Stream)
 		_, _ = pipe.Exec(ctx) // each command holds its own error
 		streams, err := read.Result()

@@ -156,6 +156,21 @@ func TestAStreamIsReadAcrossRestarts(t *testing.T) {
 	databasetest.Same(t, databasetest.Follow(t, sourceOf(t, SourceConfig{Stream: "events", Start: "1000-2"}), nil).Take(2), []string{`+{"n":2,"s":null}`, `+{"n":3,"s":null}`})
 }
 
+func TestLargeEntriesAreReadInSmallFetches(t *testing.T) {
+	const entries = 120
+	s := redistest.Shared(t)
+	s.Ask(t, "DEL", "large")
+	for range entries {
+		s.Ask(t, "XADD", "large", "*", "n", "1", "s", strings.Repeat("x", 100_000))
+	}
+	f := databasetest.Follow(t, sourceOf(t, SourceConfig{Stream: "large"}), nil)
+	for read := 0; read < entries; {
+		if read += len(f.Changes()); f.Last.Bytes > 2*readBytes {
+			t.Fatalf("a fetch has %d bytes", f.Last.Bytes)
+		}
+	}
+}
+
 func TestRemovedEntriesAreDataLoss(t *testing.T) {
 	s := redistest.Shared(t)
 	s.Ask(t, "DEL", "events")
