@@ -42,7 +42,7 @@ const (
 	MaxEdges             = 1024
 	MaxParallelism       = 256 // the number of key groups
 	MaxIDBytes           = 128
-	MaxConfigBytes       = 256 << 10
+	MaxConfigBytes       = 2 << 20
 )
 
 // Graph is the physical plan of one revision of a pipeline.

@@ -61,6 +61,7 @@ func expressionDimensions() []dimension {
 		list("negated OR", 80, "SELECT a FROM t WHERE NOT ($)", "a = #", " OR "),
 		list("OR in a join", 30, "SELECT x.a FROM t x JOIN t y ON x.s = y.s AND ($)", "x.a = # AND y.b = #", " OR "),
 		list("IN list", 100, "SELECT a FROM t WHERE a IN ($)", "#", ", "),
+		list("long IN list", 2500, "SELECT a FROM t WHERE a IN ($)", "#", ", "),
 		list("IN list of rows", 40, "SELECT a FROM t WHERE (a, b) IN ($)", "(#, @)", ", "),
 		list("array items", 200, "SELECT ARRAY[$] FROM t", "a", ", "),
 		list("COALESCE arguments", 100, "SELECT COALESCE($) FROM t", "a + #", ", "),

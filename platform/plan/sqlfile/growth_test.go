@@ -125,6 +125,8 @@ func TestLimitsOfPlanning(t *testing.T) {
 		"limit of 2000000 operations":                         version2 + "SELECT " + nest(8, recode, "a") + " FROM t",
 		"limit of 4000000 tokens":                             "SELECT " + nest(30, "($ BETWEEN b AND b)", "a") + " FROM t",
 		"limit of 100000000 steps":                            "SELECT REGEXP(REPEAT('a', 60000), REPEAT('[ab]{1000}', 30) || 'c') FROM t",
+		"limit of 100000 values":                              "SELECT a IN (" + series(100_002, "#", ",") + ") FROM t",
+		"values that are not constants":                       "SELECT a IN (" + series(10_003, "b + #", ",") + ") FROM t",
 		"limit of 512 joins":                                  "SELECT 1 FROM " + series(1002, "t x#", ", "),
 		"the rows of VALUES take":                             "VALUES " + series(3000, "(#, 'x')", ", "),
 		"limit of 10000 subqueries":                           version2 + "SELECT " + nest(8, recode, "(SELECT 1)") + " FROM t",

@@ -69,10 +69,19 @@ func parseMetered(meter *budget.Meter, name, sql string, topics Topics, o option
 	return r.script, nil, nil
 }
 
+const (
+	// maxConfigBytes limits the configuration of an operator, which each of its tasks decodes. Lists are cheap to decode, so
+	// a script that has one can use jobgraph.MaxConfigBytes.
+	maxConfigBytes = 256 << 10
+	// longList is the number of comparisons that count as such a list.
+	longList = 100
+)
+
 // checkExpressions rejects a relation whose expressions cannot be stored, before they are copied and encoded.
 func (l *lowering) checkExpressions(r *query.Relation) {
 	defer l.meter.Scope()() // only the encoded form is kept
 	var sizes expr.Sizes
+	comparisons := 0
 	for _, n := range r.Expressions() {
 		if n == nil { // a pattern variable without a definition
 			continue
@@ -81,6 +90,12 @@ func (l *lowering) checkExpressions(r *query.Relation) {
 		if size.Nodes > expr.MaxNodes {
 			budget.Exceed(scalar.SplitHint, "an expression exceeds the limit of %d operations", expr.MaxNodes)
 		}
+		n.Walk(func(n *expr.Node) {
+			if n.Op == expr.OpCall && (n.Name == "=" || n.Name == "<>" || n.Name == expr.PostgresPrefix+"=") {
+				comparisons++
+			}
+			l.longLists = l.longLists || comparisons >= longList || n.Op == expr.OpCall && n.Name == expr.InList
+		})
 		l.meter.Hold(size.Nodes, scalar.NodeBytes)
 		l.meter.Hold(size.ConstantBytes/scalar.NodeBytes, 2*scalar.NodeBytes)
 	}
@@ -88,7 +103,11 @@ func (l *lowering) checkExpressions(r *query.Relation) {
 
 // checkOperator applies the limits of a job graph to a new operator, so that lowering stops early.
 func (l *lowering) checkOperator(config []byte, inputs, key []string) {
-	checkConfig(config, "the expressions of one operator", scalar.SplitHint)
+	limit := maxConfigBytes
+	if l.longLists {
+		limit = jobgraph.MaxConfigBytes
+	}
+	checkConfig(config, limit, "the expressions of one operator", scalar.SplitHint)
 	l.meter.Hold(len(config)/scalar.NodeBytes+1, configFactor*scalar.NodeBytes)
 	if l.inRecursion || len(inputs) == 1 && len(key) == 0 {
 		return
@@ -99,8 +118,8 @@ func (l *lowering) checkOperator(config []byte, inputs, key []string) {
 	}
 }
 
-func checkConfig(config []byte, what, hint string) {
-	if len(config) > jobgraph.MaxConfigBytes {
-		budget.Exceed(hint, "%s take %d bytes, but the limit is %d", what, len(config), jobgraph.MaxConfigBytes)
+func checkConfig(config []byte, limit int, what, hint string) {
+	if len(config) > limit {
+		budget.Exceed(hint, "%s take %d bytes, but the limit is %d", what, len(config), limit)
 	}
 }

@@ -32,13 +32,14 @@ import (
 // lowering converts relations to operators. Between operators, columns have plain names: those of the query if they are
 // unique. An unrelated edit to the script therefore changes neither a name nor the state that is stored under it.
 type lowering struct {
-	file    *pipelinespec.Pipeline
-	version planversion.Version
-	zone    string
-	once    bool
-	ttl     int64
-	sources map[*query.Table]*source
-	made    map[string]bool
+	file      *pipelinespec.Pipeline
+	version   planversion.Version
+	zone      string
+	once      bool
+	longLists bool // see maxConfigBytes
+	ttl       int64
+	sources   map[*query.Table]*source
+	made      map[string]bool
 	// leaves contains the places of VALUES and of placeholders, which their consumers share.
 	leaves  map[query.Op]*place
 	problem func(*syntax.Error)

@@ -192,7 +192,7 @@ func (l *lowering) values(r *query.Relation, op *query.Values) *place {
 	}
 	l.noteCalls(name, calls...)
 	options, _ := json.Marshal(map[string]string{"rows": string(rows)}) // plain data
-	checkConfig(options, "the rows of VALUES", "read the rows from a file or a topic")
+	checkConfig(options, maxConfigBytes, "the rows of VALUES", "read the rows from a file or a topic")
 	l.file.Sources = append(l.file.Sources, pipelinespec.Source{Name: text(name), Columns: text(columns), Connector: text("values"), Options: options})
 	p.from = name
 	return p

@@ -203,7 +203,7 @@ var table struct {
 func lookup(name string) *Function {
 	table.once.Do(func() {
 		table.byName = map[string]*Function{}
-		for _, list := range [][]Function{operators(), conditionals(), mathematics(), texts(), patterns(), encodings(), times(), timeTexts(), collections(), documents(), variants(), structuredObjects(), postgresFunctions(), templates(), collations(), sortRecords(), sharedWithPostgres()} {
+		for _, list := range [][]Function{operators(), conditionals(), mathematics(), texts(), patterns(), encodings(), times(), timeTexts(), collections(), documents(), variants(), structuredObjects(), postgresFunctions(), templates(), inLists(), collations(), sortRecords(), sharedWithPostgres()} {
 			for i := range list {
 				table.byName[list[i].Name] = &list[i]
 			}

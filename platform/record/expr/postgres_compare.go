@@ -99,7 +99,7 @@ func bindPgIn(p *pgBinder, a []*Node) *Node {
 	for i, item := range a[1:] {
 		alternatives[i] = p.call(PostgresPrefix+"=", a[0], item)
 	}
-	return p.call("OR", alternatives...)
+	return PackLists(p.call("OR", alternatives...))
 }
 
 func satisfies(operator string, order int) bool {

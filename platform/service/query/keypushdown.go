@@ -120,6 +120,10 @@ func (d *disjunction) terms(n *expr.Node) []term {
 			}
 		}
 		return out
+	case expr.InList:
+		if or, err := expr.UnpackList(n); err == nil {
+			return d.terms(or)
+		}
 	case "=":
 		column, value := n.Args[0], n.Args[1]
 		if bare(column).Op != expr.OpColumn {

@@ -102,6 +102,9 @@ func (r *rewriter) operator(c *syntax.Call) syntax.Expr {
 	name, args := c.Name.Text, c.Args
 	switch name {
 	case "ANY", "ALL":
+		if in := asLongList(c); in != nil {
+			return r.in(in)
+		}
 		return postgres(c, name, args[0], r.expr(args[1]), r.expr(args[2]))
 	case "COLLATE":
 		return r.reject(c, "a collation other than C")
@@ -183,6 +186,25 @@ func equalOperands(at syntax.Expr, x, y syntax.Expr) syntax.Expr {
 		out = syntax.Operator(at.At(), "AND", out, postgres(at, "=", left.List[i], right.List[i]))
 	}
 	return out
+}
+
+// minLongArray is the size from which comparing with an array of constants is rewritten to IN, which has no limit on operations.
+const minLongArray = 2000
+
+// asLongList returns the IN that x = ANY(ARRAY[...]) or x <> ALL(ARRAY[...]) means if the array is long, and otherwise nil.
+func asLongList(c *syntax.Call) *syntax.In {
+	comparison, _ := c.Args[0].(*syntax.Literal)
+	array, _ := c.Args[2].(*syntax.Items)
+	if comparison == nil || array == nil || array.Kind != "ARRAY" || len(array.List) < minLongArray {
+		return nil
+	}
+	not := c.Name.Text == "ALL"
+	if not && comparison.Text != "<>" || !not && comparison.Text != "=" {
+		return nil
+	}
+	in := &syntax.In{Value: c.Args[1], List: array.List, Not: not}
+	in.Span = c.Span
+	return in
 }
 
 func (r *rewriter) in(e *syntax.In) syntax.Expr {

@@ -121,7 +121,7 @@ func (g *groups) binder() *scalar.Binder {
 		if !isQuery(e) {
 			return nil, nil
 		}
-		return g.subquery(e, g.b.guardsOf(sb)), nil
+		return g.subquery(e, g.b.guardsOf(sb, e)), nil
 	}
 	return sb
 }

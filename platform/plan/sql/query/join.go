@@ -62,7 +62,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 		b.around = l
 		on := b.binder(both)
 		on.Before = func(e syntax.Expr) (*expr.Node, *syntax.Error) { // of the rows on the left
-			if m := b.mark(ls, e, b.guardsOf(on), func(v syntax.Expr) *expr.Node { return must(b.binder(ls).Bind(v)) }); m != nil {
+			if m := b.mark(ls, e, b.guardsOf(on, e), func(v syntax.Expr) *expr.Node { return must(b.binder(ls).Bind(v)) }); m != nil {
 				l = b.marked(l, m)
 				return m.node, nil
 			}
@@ -70,7 +70,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 			if !ok {
 				return nil, nil
 			}
-			one := b.single(ls, q, b.guardsOf(on))
+			one := b.single(ls, q, b.guardsOf(on, e))
 			l = b.withSingle(l, &one)
 			return one.node, nil
 		}

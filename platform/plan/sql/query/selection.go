@@ -143,7 +143,7 @@ func (x *selection) before(sb *scalar.Binder, e syntax.Expr) (*expr.Node, *synta
 		}
 	}
 	if isQuery(e) {
-		return x.subquery(e, x.guardsOf(sb)), nil
+		return x.subquery(e, x.guardsOf(sb, e)), nil
 	}
 	if n := x.alias(e); n != nil || x.groups == nil {
 		return n, nil

@@ -32,7 +32,7 @@ func (b *Binder) where(in *Relation, names *scope, e syntax.Expr) *Relation {
 			return must(b.binder(names).Bind(v))
 		}
 		sb.Before = func(e syntax.Expr) (*expr.Node, *syntax.Error) {
-			if m := b.mark(names, e, b.guardsOf(sb), operand); m != nil {
+			if m := b.mark(names, e, b.guardsOf(sb, e), operand); m != nil {
 				in = b.marked(in, m)
 				return m.node, nil
 			}
@@ -40,7 +40,7 @@ func (b *Binder) where(in *Relation, names *scope, e syntax.Expr) *Relation {
 			if !ok {
 				return nil, nil
 			}
-			one := b.single(names, q, b.guardsOf(sb))
+			one := b.single(names, q, b.guardsOf(sb, e))
 			in = b.withSingle(in, &one)
 			return one.node, nil
 		}

@@ -12,9 +12,10 @@ import (
 // A subquery becomes a join, which runs before the CASE, OR or similar expression that contains the subquery. The guards
 // of a subquery are the conditions under which that expression evaluates it. The join must not fail for other rows.
 
-// guardsOf returns the guards of the expression that a binder is binding. Plan version 1 ignores guards.
-func (b *Binder) guardsOf(sb *scalar.Binder) []*expr.Node {
-	if !b.optimizes() {
+// guardsOf returns the guards of the expression that a binder is binding, if that is a subquery. Listing them for each
+// operand of a long OR would take quadratic time. Plan version 1 ignores guards.
+func (b *Binder) guardsOf(sb *scalar.Binder, e syntax.Expr) []*expr.Node {
+	if !b.optimizes() || !isQuery(e) {
 		return nil
 	}
 	return sb.Guards()

@@ -226,6 +226,9 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 	if expr.SearchSteps(n) > expr.MaxSearchSteps {
 		return nil, refuse(e, "shorten the string, or reduce the repetition counts of the pattern", "searching this constant exceeds the limit of %d steps", expr.MaxSearchSteps)
 	}
+	if len(args) > 2 { // a written OR has two operands, and more are a list that a dialect has rewritten
+		n = expr.PackLists(n)
+	}
 	return fold(n), nil
 }
 
@@ -398,7 +401,7 @@ func (b *Binder) caseOf(e *syntax.Case) (*expr.Node, *syntax.Error) {
 	return n, nil
 }
 
-// in rewrites a IN (x, y) to a = x OR a = y.
+// in rewrites a IN (x, y) to a = x OR a = y, or a long list to expr.InList.
 func (b *Binder) in(e *syntax.In) (*expr.Node, *syntax.Error) {
 	if e.Query != nil {
 		return nil, refuse(e, "rewrite the subquery as a join", "IN with a subquery is not supported here")
@@ -442,6 +445,7 @@ func (b *Binder) in(e *syntax.In) (*expr.Node, *syntax.Error) {
 		if out, err = b.made(e, "OR", any...); err != nil {
 			return nil, err
 		}
+		out = expr.PackLists(out)
 	}
 	if e.Not {
 		return b.made(e, "NOT", out)

@@ -78,7 +78,7 @@ func TestPostgresOperatorsHaveNames(t *testing.T) {
 
 func TestSplitRejectsMalformedInput(t *testing.T) {
 	const before = "SELECT 1; SELECT "
-	for _, bad := range []string{`'a`, `"a`, `/* a /* b */`, `)`, `$0`, `$1001`, `$$a`, `$a b`, `E'\xff'`, `E'a\'`, `0x10`} {
+	for _, bad := range []string{`'a`, `"a`, `/* a /* b */`, `)`, `$0`, `$65536`, `$$a`, `$a b`, `E'\xff'`, `E'a\'`, `0x10`} {
 		if _, err := PostgreSQL.Split(before + bad); err == nil || err.From != len(before) {
 			t.Errorf("%s: got %#v", bad, err)
 		}

@@ -1,6 +1,9 @@
 package syntax
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // These limits bound every walk of a syntax tree. MaxDepth does not: the parser reads a chain of operators or joins in a loop,
 // and it expands some forms into several references to one operand.
@@ -11,6 +14,10 @@ const (
 	MaxRepeatedTokens = 4_000_000
 	// MaxJoins limits consecutive joins, each of which lists the columns of all before it. It is twice the stages of a job graph.
 	MaxJoins = 512
+	// MaxInValues limits the list of IN.
+	MaxInValues = 100_000
+	// maxComputedInValues rejects early what would exceed the limit on the operations of an expression.
+	maxComputedInValues = 10_000
 )
 
 // expanded returns the number of tokens read so far, including repetitions.
@@ -26,6 +33,37 @@ func (p *parser) repeat(start, times int) {
 		})
 	}
 	p.repeated += tokens * times
+}
+
+// inList reads the list of IN.
+func (p *parser) inList() []Expr {
+	out, computed := []Expr{p.expr()}, 0
+	for p.eat(",") {
+		if len(out) == MaxInValues {
+			panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("the list of IN exceeds the limit of %d values", MaxInValues), Hint: "join with a table instead", limit: true})
+		}
+		item := p.expr()
+		if out = append(out, item); readsColumn(item) {
+			if computed++; computed > maxComputedInValues {
+				panic(&Error{Span: item.At(), Message: fmt.Sprintf("the list of IN exceeds the limit of %d values that are not constants", maxComputedInValues), Hint: "join with a table instead", limit: true})
+			}
+		}
+	}
+	return out
+}
+
+// readsColumn reports whether an expression is a column, or has one among its direct operands.
+func readsColumn(e Expr) bool {
+	isColumn := func(e Expr) bool { _, ok := e.(*Column); return ok }
+	switch e := e.(type) {
+	case *Call:
+		return slices.ContainsFunc(e.Args, isColumn)
+	case *Items:
+		return slices.ContainsFunc(e.List, isColumn)
+	case *Cast:
+		return isColumn(e.Value)
+	}
+	return isColumn(e)
 }
 
 // raise records another operator above the expression that is being read.

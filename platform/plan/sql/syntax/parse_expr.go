@@ -201,7 +201,7 @@ func (p *parser) predicate(left Expr, start int) Expr {
 		if p.onlyQuery() {
 			in.Query = p.query()
 		} else {
-			in.List = p.exprs()
+			in.List = p.inList()
 		}
 		p.expect(")")
 		in.Span = left.At().to(p.last())

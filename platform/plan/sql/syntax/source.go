@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 )
 
-// MaxParameters is the maximum number of parameters of a Source.
-const MaxParameters = 1000
+// MaxParameters is the maximum number of parameters of a Source, as in PostgreSQL's protocol.
+const MaxParameters = 1<<16 - 1
 
 // Source is one statement before it is parsed. A prepared statement is parsed again for each set of arguments.
 type Source struct {
