@@ -135,6 +135,11 @@ tasks:
     cmds:
       - go run ./platform/proof/memory {{.CLI_ARGS}} expensive
 
+  test:clients:
+    desc: Hold 1,000 stalled or slow clients on each route of a server limited to 512 MiB (about 10 minutes)
+    cmds:
+      - go test ./platform/proof/e2e -count 1 -timeout 1h -v -run StalledClients -args -stalled-clients 1000
+
   test:churn:
     desc: Check that the controller's load and the live segments do not grow with state (about 35 minutes)
     deps: [build]

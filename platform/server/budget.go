@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/metrics"
@@ -22,6 +23,7 @@ const natsCacheTenths = 3
 // openBudget creates the memory budget of the process and the directory for spill files.
 func (s *process) openBudget() error {
 	s.memory = memory.NewRoot(memory.Budget(s.options.MemoryBytes))
+	s.clients = admission.NewPool(s.options.MemoryBytes, s.memory)
 	if err := os.MkdirAll(s.spillDir(), 0o700); err != nil {
 		return fmt.Errorf("cannot create the spill directory: %w", err)
 	}

@@ -27,6 +27,7 @@ func (s *process) serveHTTP(handler http.Handler) error {
 		// Errors of a single connection, mostly failed TLS handshakes, are visible to its client.
 		ErrorLog: slog.NewLogLogger(s.log().Handler(), slog.LevelDebug), ConnState: s.fresh.note, ConnContext: rpc.WithPeer,
 	}
+	s.clients.Protect(s.http, rpc.RejectClient)
 	serve := s.http.Serve
 	if s.tls != nil {
 		config, err := s.tls.ServerConfig()

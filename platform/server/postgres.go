@@ -25,6 +25,7 @@ func (s *process) servePostgres() error {
 	}
 	o := pgwire.Options{
 		Queries: s.queries.KeepNonFinite(), Version: s.options.Version, Log: s.log().With("part", "postgres"),
+		Clients:   s.clients,
 		Define:    s.postgresDefinitions(),
 		Namespace: func(name string) bool { _, ok := s.node.View().Namespace(name); return ok },
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
@@ -111,7 +112,7 @@ func (s *process) passing() rpc.Forwarder {
 	speaks.SetHTTP2(true)
 	speaks.SetUnencryptedHTTP2(true)
 	t := s.speaking(speaks)
-	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pongLimit}
+	t.HTTP2 = &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pongLimit, MaxReceiveBufferPerStream: admission.ResponseWindow}
 	return rpc.Forwarder{Next: t}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth/audit"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
@@ -131,6 +132,7 @@ type process struct {
 	wal             atomic.Pointer[map[string]int64]        // retained bytes by pipeline UID
 	slotless        atomic.Pointer[map[catalog.Digest]bool] // the job graphs without replication slots
 	memory          *memory.Account
+	clients         *admission.Pool
 	quotas          quota.Accounts // of a worker
 	rollbacks       udf.Trials
 	usage           *usage.Meter  // of a worker

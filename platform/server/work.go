@@ -13,6 +13,7 @@ import (
 	"connectrpc.com/connect"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 	"github.com/weirstream/weir/platform/base/procstats"
@@ -88,6 +89,7 @@ func (s *process) ofCluster(w http.ResponseWriter, r *http.Request) bool {
 		http.Error(w, "this worker exchanges records only with processes in its own cluster", http.StatusForbidden)
 		return false
 	}
+	admission.Exempt(r)
 	return true
 }
 

@@ -33,11 +33,7 @@ func (c *session) declare(s *dialect.Statement, arguments []syntax.Argument) (*m
 		return nil, err
 	}
 	return &meaning{tag: "DECLARE CURSOR", command: func() error {
-		if old := c.portals[name]; old != nil {
-			old.close()
-		}
-		c.portals[name] = &portal{prepared: &prepared{}, meaning: asked}
-		return nil
+		return c.addPortal(name, &portal{prepared: &prepared{}, meaning: asked, size: len(query.Text)})
 	}}, nil
 }
 
@@ -97,9 +93,8 @@ func (c *session) closeCursor(names []string) error {
 	for _, name := range names {
 		if strings.EqualFold(name, "ALL") {
 			c.dropPortals()
-		} else if p := c.portals[name]; p != nil {
-			p.close()
-			delete(c.portals, name)
+		} else {
+			c.dropPortal(name)
 		}
 	}
 	return nil

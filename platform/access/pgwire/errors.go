@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/sql/dialect"
@@ -65,7 +66,7 @@ var codes = []struct {
 	kind error
 	code string
 }{
-	{errCancelled, cancelled}, {errTimeout, cancelled}, {context.Canceled, cancelled}, {context.DeadlineExceeded, cancelled},
+	{errCancelled, cancelled}, {errTimeout, cancelled}, {context.Canceled, cancelled}, {context.DeadlineExceeded, cancelled}, {admission.ErrStalled, cancelled},
 	{auth.ErrUnauthenticated, badPassword}, {auth.ErrThrottled, badPassword}, {auth.ErrDenied, denied},
 	{query.ErrBusy, overLimit}, {catalog.ErrLimit, overLimit}, {catalog.ErrStale, superseded}, {catalog.ErrTooLarge, tooLarge}, {catalog.ErrInvalid, syntaxError}, {catalog.ErrNotFound, noTable},
 	{pipelines.ErrRefused, wrongState},

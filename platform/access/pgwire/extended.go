@@ -30,14 +30,14 @@ type portal struct {
 	formats []int16
 	answer  *answer // nil until execution starts
 	done    bool
+	size    int // bytes of its statement, its parameters and its buffered rows
 }
 
 func (p *portal) close() { p.answer.close() }
 
 func (c *session) dropPortals() {
-	for name, p := range c.portals {
-		p.close()
-		delete(c.portals, name)
+	for name := range c.portals {
+		c.dropPortal(name)
 	}
 }
 
@@ -63,10 +63,9 @@ func (c *session) extended(m pgproto3.FrontendMessage) (refused bool, err error)
 		err = c.execute(m)
 	case *pgproto3.Close:
 		if m.ObjectType == 'S' {
-			delete(c.prepared, m.Name)
-		} else if p := c.portals[m.Name]; p != nil {
-			p.close()
-			delete(c.portals, m.Name)
+			c.dropStatement(m.Name)
+		} else {
+			c.dropPortal(m.Name)
 		}
 		c.backend.Send(&pgproto3.CloseComplete{})
 	}
@@ -112,6 +111,10 @@ func (c *session) parse(m *pgproto3.Parse) error {
 		}
 		p.lookup = c.prepareLookup(p)
 	}
+	if err := c.retain(len(p.text)); err != nil {
+		return err
+	}
+	c.dropStatement(m.Name)
 	c.prepared[m.Name] = p
 	c.backend.Send(&pgproto3.ParseComplete{})
 	return nil
@@ -144,17 +147,22 @@ func (c *session) bind(m *pgproto3.Bind) error {
 	case len(c.portals) >= MaxPrepared && c.portals[m.DestinationPortal] == nil:
 		return &refusal{code: overLimit, text: fmt.Sprintf("the connection has reached the limit of %d portals", MaxPrepared)}
 	}
-	out := &portal{prepared: p, formats: append([]int16{}, m.ResultFormatCodes...)}
+	out := &portal{prepared: p, formats: append([]int16{}, m.ResultFormatCodes...), size: len(p.text)}
+	for _, value := range m.Parameters {
+		out.size += len(value)
+	}
 	if p.statement != nil {
 		var err error
 		if out.meaning, err = c.withParameters(p, m); err != nil {
 			return err
 		}
+		for _, row := range out.meaning.ready.GetRows() {
+			out.size += len(row) / treeBytes
+		}
 	}
-	if old := c.portals[m.DestinationPortal]; old != nil {
-		old.close()
+	if err := c.addPortal(m.DestinationPortal, out); err != nil {
+		return err
 	}
-	c.portals[m.DestinationPortal] = out
 	c.backend.Send(&pgproto3.BindComplete{})
 	return nil
 }
@@ -291,9 +299,11 @@ func (c *session) deallocate(names []string) error {
 	}
 	for _, name := range names {
 		if strings.EqualFold(name, "ALL") {
-			clear(c.prepared)
+			for name := range c.prepared {
+				c.dropStatement(name)
+			}
 		}
-		delete(c.prepared, name)
+		c.dropStatement(name)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/query"
 )
@@ -34,7 +35,7 @@ func TestAPanicFailsOnlyItsQueryOrConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := Serve(listener, Options{Queries: buggyQueries{}, Namespace: func(string) bool { return true }, Log: slog.New(slog.DiscardHandler)})
+	server := Serve(listener, Options{Clients: admission.NewPool(1<<30, nil), Queries: buggyQueries{}, Namespace: func(string) bool { return true }, Log: slog.New(slog.DiscardHandler)})
 	defer server.Close()
 	conn, err := pgconn.Connect(t.Context(), "postgres://ann@"+server.Address().String()+"/default?sslmode=disable")
 	if err != nil {

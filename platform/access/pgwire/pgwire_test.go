@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/plan/sql/dialect"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/query"
@@ -58,7 +59,7 @@ func start(t *testing.T) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := Serve(l, Options{Queries: numbers{}, Namespace: func(name string) bool { return name == "default" }, Log: slog.New(slog.DiscardHandler)})
+	s := Serve(l, Options{Clients: admission.NewPool(1<<30, nil), Queries: numbers{}, Namespace: func(name string) bool { return name == "default" }, Log: slog.New(slog.DiscardHandler)})
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Error(err)

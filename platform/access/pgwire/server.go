@@ -15,6 +15,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/panics"
@@ -24,7 +25,7 @@ import (
 
 // Limits.
 const (
-	// MaxConnections is the maximum number of concurrent clients.
+	// MaxConnections is the maximum number of sessions per namespace.
 	MaxConnections = 100
 	// MaxMessageBytes is the maximum size of a client's message.
 	MaxMessageBytes = 2 << 20
@@ -32,7 +33,7 @@ const (
 	MaxPrepared = 1000
 
 	startLimit = 10 * time.Second // from connecting until authentication completes
-	slowLimit  = time.Minute      // a client that accepts no rows for this long is disconnected
+	slowLimit  = time.Minute      // a query whose client fetches no rows for this long is canceled
 	flushBytes = 64 << 10
 )
 
@@ -66,8 +67,10 @@ type Options struct {
 	Define func(ctx context.Context, address, token string, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error)
 	// Namespace reports whether a namespace exists. Clients specify it as their database.
 	Namespace func(name string) bool
-	Version   string
-	Log       *slog.Logger
+	// Clients limits the connections and their memory, together with those of other ports.
+	Clients *admission.Pool
+	Version string
+	Log     *slog.Logger
 }
 
 // Server accepts PostgreSQL clients on a listener.
@@ -80,12 +83,13 @@ type Server struct {
 
 	mu       sync.Mutex // guards what follows
 	sessions map[uint32]*session
+	groups   map[group]int // the number of sessions
 	last     uint32
 }
 
 // Serve starts to accept clients. Close also closes the listener.
 func Serve(l net.Listener, o Options) *Server {
-	s := &Server{options: o, listener: l, sessions: map[uint32]*session{}}
+	s := &Server{options: o, listener: l, sessions: map[uint32]*session{}, groups: map[group]int{}}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.tasks.Go(s.accept)
 	return s
@@ -134,7 +138,10 @@ func (s *Server) handle(conn net.Conn) {
 	stop := context.AfterFunc(s.ctx, func() { _ = conn.Close() })
 	defer stop()
 	_ = conn.SetDeadline(time.Now().Add(startLimit)) // reading fails if this does
-	c, err := s.negotiate(conn)
+	admission.LimitSendBuffer(conn)
+	client := s.options.Clients.Enter(peer{conn})
+	defer client.Leave()
+	c, err := s.negotiate(conn, client)
 	if err != nil || c == nil {
 		s.ended(conn, err)
 		return
@@ -158,9 +165,10 @@ func (s *Server) ended(conn net.Conn, err error) {
 func (s *Server) register(c *session) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.sessions) >= MaxConnections {
+	if s.groups[c.group()] >= MaxConnections {
 		return false
 	}
+	s.groups[c.group()]++
 	for taken := true; taken || s.last == 0; _, taken = s.sessions[s.last] {
 		s.last++
 	}
@@ -173,7 +181,13 @@ func (s *Server) register(c *session) bool {
 func (s *Server) forget(c *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.sessions[c.id] != c {
+		return
+	}
 	delete(s.sessions, c.id)
+	if s.groups[c.group()]--; s.groups[c.group()] == 0 {
+		delete(s.groups, c.group())
+	}
 }
 
 // cancel cancels a session's current query if the secret matches.

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/views"
@@ -30,6 +31,10 @@ type session struct {
 	ctx     context.Context //nolint:containedctx // ends with the connection
 	leave   context.CancelFunc
 	reader  *readAhead
+
+	messages      *messageReader
+	retained      admission.Reservation // for prepared statements and portals
+	retainedBytes int
 
 	id              uint32
 	secret          []byte
@@ -48,6 +53,7 @@ type session struct {
 	portals              map[string]*portal
 	location             *time.Location // see zone
 	unsent               int            // bytes that wait for a flush
+	unanswered           int            // messages since the last flush
 
 	mu      sync.Mutex // guards current
 	current context.CancelCauseFunc
@@ -55,7 +61,7 @@ type session struct {
 
 // negotiate determines whether the client requests TLS. It returns no session if the client connected only to cancel
 // the query of another connection.
-func (s *Server) negotiate(conn net.Conn) (*session, error) {
+func (s *Server) negotiate(conn net.Conn, client *admission.Client) (*session, error) {
 	c := &session{server: s, conn: conn, transaction: idle, settings: defaults(s.options.Version), types: pgtype.NewMap(), prepared: map[string]*prepared{}, portals: map[string]*portal{}}
 	head := make([]byte, 8)
 	for range 3 { // TLS request, GSS request, startup message
@@ -80,10 +86,11 @@ func (s *Server) negotiate(conn net.Conn) (*session, error) {
 			}
 			continue
 		}
-		c.ctx, c.leave = context.WithCancel(s.ctx)
+		c.ctx, c.leave = context.WithCancel(admission.NewContext(s.ctx, client))
 		c.reader = &readAhead{conn: c.conn, left: c.leave, rest: head}
-		c.backend = pgproto3.NewBackend(c.reader, patient{c.conn})
-		c.backend.SetMaxBodyLen(MaxMessageBytes)
+		c.messages, c.retained = &messageReader{ctx: c.ctx, from: c.reader, client: client, memory: admission.Reserve(c.ctx), filled: 1}, admission.Reserve(c.ctx)
+		c.backend = pgproto3.NewBackend(c.messages, clientWriter{c.conn, client})
+		c.limitMessages(maxLoginBytes)
 		return c.begin()
 	}
 	return nil, errors.New("the client sent too many encryption requests")
@@ -127,16 +134,6 @@ func (c *session) close() {
 	c.server.forget(c)
 }
 
-// patient writes to a client with a timeout.
-type patient struct{ net.Conn }
-
-func (p patient) Write(b []byte) (int, error) {
-	if err := p.SetWriteDeadline(time.Now().Add(slowLimit)); err != nil {
-		return 0, err
-	}
-	return p.Conn.Write(b)
-}
-
 // login requests a token if authentication is enabled, and completes the startup.
 func (c *session) login() error {
 	o := &c.server.options
@@ -172,8 +169,8 @@ func (c *session) login() error {
 			return c.fatal(err)
 		}
 	}
-	if !c.server.register(c) {
-		return c.fatal(&refusal{code: tooManyConnections, text: fmt.Sprintf("too many clients: the limit is %d connections", MaxConnections), hint: "reduce the size of the connection pool"})
+	if err := c.admit(); err != nil {
+		return c.fatal(err)
 	}
 	c.backend.Send(&pgproto3.AuthenticationOk{})
 	for _, name := range reported {
@@ -199,7 +196,7 @@ func (c *session) ready() error {
 }
 
 func (c *session) flush() error {
-	c.unsent = 0
+	c.unsent, c.unanswered = 0, 0
 	return c.backend.Flush()
 }
 
@@ -246,6 +243,9 @@ func (c *session) serve() error {
 			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) {
 				return nil
 			}
+			if errors.Is(err, admission.ErrStalled) || errors.Is(err, catalog.ErrLimit) {
+				return c.fatal(err)
+			}
 			return err
 		}
 		switch m := m.(type) {
@@ -271,6 +271,9 @@ func (c *session) serve() error {
 		case *pgproto3.FunctionCall:
 			c.backend.Send(c.errorOf(&refusal{code: notSupported, text: "the function call protocol is not supported; call the function in a query"}, nil, ""))
 			err = c.ready()
+		}
+		if c.unanswered++; err == nil && c.unanswered > flushMessages {
+			err = c.flush()
 		}
 		if err != nil {
 			return err

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/signin"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/problem"
@@ -39,6 +40,7 @@ var codes = []struct {
 }{
 	{context.Canceled, connect.CodeCanceled},
 	{context.DeadlineExceeded, connect.CodeDeadlineExceeded},
+	{admission.ErrStalled, connect.CodeDeadlineExceeded},
 	{raftmeta.ErrNotLeader, connect.CodeUnavailable},
 	{raftmeta.ErrUnknownOutcome, connect.CodeUnavailable},
 	{raftmeta.ErrClosed, connect.CodeUnavailable},

@@ -59,7 +59,8 @@ func (g *Gate) writeTo(l *audit.Log) {
 }
 
 // wrap puts the gate before a handler. A nil gate lets everybody through as Anyone.
-func (g *Gate) wrap(next *Router) http.Handler {
+func (g *Gate) wrap(routes *Router) http.Handler {
+	next := admitClients(routes)
 	if g == nil {
 		return next
 	}
@@ -70,7 +71,7 @@ func (g *Gate) wrap(next *Router) http.Handler {
 			return
 		}
 		p, err := g.identify(r)
-		if err == nil && !(p.IsApplication() && next.servesApplications(r)) {
+		if err == nil && !(p.IsApplication() && routes.servesApplications(r)) {
 			err = access.Admit(p, r.URL.Path)
 		}
 		if err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -59,6 +60,8 @@ func refusePage(w http.ResponseWriter, err error) {
 	switch lost := (*connector.DataLost)(nil); {
 	case errors.Is(err, catalog.ErrTooLarge):
 		status = http.StatusRequestEntityTooLarge
+	case errors.Is(err, admission.ErrStalled):
+		status = http.StatusRequestTimeout
 	case errors.As(err, &lost):
 		status = http.StatusGone
 	case !ok:

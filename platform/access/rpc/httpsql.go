@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -159,7 +160,7 @@ func (h *httpAPI) bufferSQL(ctx context.Context, c *call, w http.ResponseWriter,
 		sqlSummary
 	}
 	var rows []string
-	size := 0
+	size, memory := 0, admission.Reserve(ctx)
 	err := h.runQuery(ctx, c, r, func(m *weirv1.RunQueryResponse) error {
 		if m.GetFollows() {
 			return problem.Hint(problem.Refuse(catalog.ErrInvalid, "the result of a streaming query cannot be returned as one JSON document"), "add ?format=ndjson or ?format=sse")
@@ -173,7 +174,7 @@ func (h *httpAPI) bufferSQL(ctx context.Context, c *call, w http.ResponseWriter,
 		if size > maxSQLResultBytes {
 			return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "the result exceeds the limit of %d bytes", maxSQLResultBytes), "add LIMIT, or stream the result with ?format=ndjson")
 		}
-		return nil
+		return memory.Resize(ctx, admission.Copies*int64(size))
 	})
 	if err != nil {
 		return err

@@ -26,8 +26,6 @@ const (
 )
 
 const (
-	// streamWriteTimeout is how long a client can stop reading before its stream is closed.
-	streamWriteTimeout = time.Minute
 	// streamKeepAlive is the interval of the empty lines that keep proxies from closing an idle stream.
 	streamKeepAlive = 15 * time.Second
 	// streamFlushDelay is how long a queued event waits for others.
@@ -173,9 +171,6 @@ func (s *eventStream) write(flush bool, parts ...[]byte) error {
 		header.Set("Cache-Control", "no-store")
 		header.Set("X-Accel-Buffering", "no") // for nginx
 		s.started = true
-	}
-	if err := s.control.SetWriteDeadline(time.Now().Add(streamWriteTimeout)); err != nil {
-		return err
 	}
 	for _, part := range parts {
 		if _, err := s.w.Write(part); err != nil {

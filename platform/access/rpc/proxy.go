@@ -88,8 +88,9 @@ func Proxy(way *rpcretry.Transport) http.Handler {
 		}
 		return r.Method == http.MethodGet || auth.TraceOf(r.URL.Path) == auth.TraceNone || settles[r.URL.Path]
 	}
+	callers := &callerTenants{}
 	proxy := &httputil.ReverseProxy{
-		Transport: way, FlushInterval: -1, ErrorHandler: refuse,
+		Transport: way, FlushInterval: -1, ErrorHandler: refuse, ModifyResponse: callers.learn,
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.Host = "" // that of the URL, which the way fills in
 			p.SetXForwarded()
@@ -102,6 +103,6 @@ func Proxy(way *rpcretry.Transport) http.Handler {
 			refuse(w, r, rpcretry.ErrNowhere) // whoever sent it here believed that this process leads
 			return
 		}
-		proxy.ServeHTTP(w, r)
+		callers.forward(w, r, proxy)
 	})
 }

@@ -98,7 +98,7 @@ func New(d Deps) http.Handler {
 		d.Ready = d.leaderKnown
 	}
 	d.Gate.writeTo(d.Audit)
-	small := []connect.HandlerOption{connect.WithReadMaxBytes(MaxRequestBytes), connect.WithCompressMinBytes(minCompressedBytes), connect.WithInterceptors(refusals{d.Closing}, audited{d.Audit}, scoped{d.Gate}), connect.WithRecover(recovered)}
+	small := []connect.HandlerOption{connect.WithReadMaxBytes(MaxRequestBytes), connect.WithCompressMinBytes(minCompressedBytes), connect.WithInterceptors(refusals{d.Closing}, admitted{}, audited{d.Audit}, scoped{d.Gate}), connect.WithRecover(recovered)}
 	large := append([]connect.HandlerOption{}, small...)
 	large[0] = connect.WithReadMaxBytes(MaxModuleBytes + moduleSlack)
 	mux := cmp.Or(d.Router, &Router{})
@@ -115,7 +115,7 @@ func New(d Deps) http.Handler {
 	mux.Handle(weirv1connect.NewSecretServiceHandler(&secretHandler{d.Node, d.Secrets}, small...))
 	mux.Handle(weirv1connect.NewBackupServiceHandler(&backupHandler{d.Backup}, small...))
 	mux.Handle(weirv1connect.NewTokenServiceHandler(&tokenHandler{d.Node, d.Secrets}, small...))
-	mux.Handle(healthv1connect.NewHealthHandler(&healthHandler{ready: d.Ready}, small...))
+	mux.Handle(healthv1connect.NewHealthHandler(&healthHandler{ready: d.Ready}, append(slices.Clip(small), connect.WithReadMaxBytes(maxHealthBytes))...))
 	names := services
 	if d.Audit != nil {
 		names = append(slices.Clip(names), weirv1connect.AuditServiceName)

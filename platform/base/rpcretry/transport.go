@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// maxKept is the maximum size of a request body that is buffered for a retry.
-const maxKept = 1 << 20
+// MaxKept is the maximum size of a request body that is buffered for a retry.
+const MaxKept = 1 << 20
 
 var (
 	// ErrNowhere is returned if no leader is known.
@@ -58,7 +58,7 @@ func (w *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 			return answer, err
 		}
 		if refused {
-			_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, maxKept)) // so that the connection can be used again
+			_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, MaxKept)) // so that the connection can be used again
 			_ = answer.Body.Close()
 		}
 		select {
@@ -92,7 +92,7 @@ func keep(r *http.Request) (body func() io.ReadCloser, whole bool, err error) {
 	if r.Body == nil || r.Body == http.NoBody {
 		return func() io.ReadCloser { return r.Body }, true, nil
 	}
-	if r.ContentLength < 0 || r.ContentLength > maxKept {
+	if r.ContentLength < 0 || r.ContentLength > MaxKept {
 		// A transport that fails to dial has not read the body, but closes it.
 		return func() io.ReadCloser { return io.NopCloser(r.Body) }, false, nil
 	}

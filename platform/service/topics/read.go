@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -53,7 +54,10 @@ func (s *Service) Read(ctx context.Context, r *weirv1.ReadRequest, send func(*we
 			options.Start = jetstream.Start{Kind: jetstream.Latest}
 		}
 	}
-	out := &portions{send: send}
+	if ctx, err = jetstream.ForClient(ctx, t.Partitions); err != nil {
+		return err
+	}
+	out := &portions{send: send, memory: admission.Reserve(ctx)}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	lingering := make(chan struct{})
@@ -69,7 +73,7 @@ func (s *Service) Read(ctx context.Context, r *weirv1.ReadRequest, send func(*we
 		if most.spent() {
 			return errStop // by then other partitions may have some on the way
 		}
-		if err := out.add(record(f)); err != nil {
+		if err := out.add(ctx, record(f)); err != nil {
 			return err
 		}
 		return most.take()
@@ -103,13 +107,17 @@ type portions struct {
 	mu      sync.Mutex // guards what follows, and calls of send
 	records []*weirv1.Record
 	size    int
+	memory  admission.Reservation
 }
 
-func (p *portions) add(rec *weirv1.Record) error {
+func (p *portions) add(ctx context.Context, rec *weirv1.Record) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.records = append(p.records, rec)
 	p.size += len(rec.Key) + len(rec.Value) + len(rec.GetJson())
+	if err := p.memory.Resize(ctx, admission.Copies*int64(p.size)); err != nil {
+		return err
+	}
 	if len(p.records) >= readRecords || p.size >= readBytes {
 		return p.flushLocked()
 	}
@@ -128,6 +136,7 @@ func (p *portions) flushLocked() error {
 	}
 	out := &weirv1.ReadResponse{Records: p.records}
 	p.records, p.size = nil, 0
+	defer p.memory.Release()
 	return p.send(out)
 }
 

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -44,7 +45,7 @@ func (s *Service) Search(ctx context.Context, r *weirv1.SearchRequest) (*weirv1.
 		return nil, problem.Refuse(catalog.ErrInvalid, "cannot search topic %s: %d records were requested, but the limit is %d; fetch the results in pages", c.Name, limit, MaxFound)
 	}
 	t := Convert(c).Normalize()
-	look := &search{service: s, request: r, limit: limit, needle: bytes.ToLower([]byte(r.GetContains()))}
+	look := &search{service: s, request: r, limit: limit, memory: admission.Reserve(ctx), needle: bytes.ToLower([]byte(r.GetContains()))}
 	for _, p := range r.GetPartitions() {
 		if int(p) >= t.Partitions {
 			return nil, problem.Refuse(catalog.ErrInvalid, "cannot search topic %s: partition %d is out of range (0 to %d)", c.Name, p, t.Partitions-1)
@@ -52,6 +53,9 @@ func (s *Service) Search(ctx context.Context, r *weirv1.SearchRequest) (*weirv1.
 	}
 	if empty, err := jetstream.Empty(ctx, s.options.Conn, t); err != nil || empty {
 		return &weirv1.SearchResponse{}, err
+	}
+	if ctx, err = jetstream.ForClient(ctx, 1); err != nil {
+		return nil, err
 	}
 	if err := look.shards(ctx, t); err != nil {
 		return nil, fmt.Errorf("cannot search topic %s: %w", c.Name, s.explain(err))
@@ -71,6 +75,7 @@ type search struct {
 
 	found         []*weirv1.Record // the newest first
 	size          int
+	memory        admission.Reservation
 	looked, bytes int
 	backTo        time.Time
 	before        uint64 // where to continue
@@ -184,6 +189,9 @@ func (l *search) window(ctx context.Context, from, to uint64) (cut bool, err err
 			}
 			rec := record(f)
 			fit, size = append(fit, rec), size+sizeOf(rec)
+			if err := l.memory.Resize(ctx, admission.Copies*int64(l.size+size)); err != nil {
+				return err
+			}
 			for len(l.found)+len(fit) > l.limit || len(fit) > 1 && l.size+size > foundBytes {
 				size -= sizeOf(fit[0])
 				fit[0] = nil

@@ -43,6 +43,9 @@ func (s *Service) Tail(ctx context.Context, r TailRequest) error {
 	if r.Follow {
 		bound = connector.Unbounded
 	}
+	if ctx, err = jetstream.ForClient(ctx, len(shards)); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var (

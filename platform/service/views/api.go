@@ -4,6 +4,7 @@ import (
 	"context"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -48,8 +49,10 @@ func (s *Service) Lookup(ctx context.Context, r *weirv1.LookupViewRequest) (out 
 	if rows.all() {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "a lookup requires at least one key"), "specify a key, read the whole view with SQL, or subscribe to the view")
 	}
+	memory := footprint{Reservation: admission.Reserve(ctx)} // covers the response until the request ends
 	err = s.Read(WithAfter(ctx, r.GetAfter()), r.GetNamespace(), r.GetView(), func(v *Version) error {
-		keys, err := v.selectKeys(ctx, rows, v.Clock(s.now()))
+		memory.bytes = 0
+		keys, err := v.selectKeys(ctx, rows, v.Clock(s.now()), &memory)
 		if err != nil {
 			return err
 		}
@@ -69,6 +72,9 @@ func (s *Service) Lookup(ctx context.Context, r *weirv1.LookupViewRequest) (out 
 			}
 			if size += len(object); size > MaxLookupBytes {
 				return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "the rows exceed the limit of %d bytes per lookup", MaxLookupBytes), "request fewer keys")
+			}
+			if err := memory.add(ctx, admission.Copies*len(object)); err != nil {
+				return err
 			}
 			out.Rows = append(out.Rows, object)
 		}

@@ -120,26 +120,26 @@ func (d *definition) parsePrefix(text string) (selection, error) {
 }
 
 // selectKeys returns the keys to look up for a selector.
-func (v *Version) selectKeys(ctx context.Context, s selector, clock int64) ([][]byte, error) {
+func (v *Version) selectKeys(ctx context.Context, s selector, clock int64, memory *footprint) ([][]byte, error) {
 	selected, err := v.resolve(s)
 	if err != nil {
 		return nil, err
 	}
-	return v.keysOf(ctx, selected, clock)
+	return v.keysOf(ctx, selected, clock, memory)
 }
 
 // keysOf returns the listed keys, or the stored keys with the prefix in ascending order.
-func (v *Version) keysOf(ctx context.Context, s selection, clock int64) (keys [][]byte, err error) {
+func (v *Version) keysOf(ctx context.Context, s selection, clock int64, memory *footprint) (keys [][]byte, err error) {
 	if s.prefix == nil {
 		return s.keys, nil
 	}
 	size := 0
-	err = v.scanPrefix(ctx, s.prefix, clock, func(by, value []byte) error {
+	err = v.scanPrefix(ctx, s.prefix, clock, memory, func(by, value []byte) error {
 		if size += len(by) + len(value); size > MaxLookupBytes || len(keys) == MaxPrefixRows {
 			return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "the prefix matches more than %d rows or %d bytes of view %s", MaxPrefixRows, MaxLookupBytes, v.Name), "specify more key columns, or limit the rows per prefix in the view's query")
 		}
 		keys = append(keys, bytes.Clone(by))
-		return nil
+		return memory.add(ctx, len(by)+overheadBytes)
 	})
 	slices.SortFunc(keys, bytes.Compare)
 	return keys, err
@@ -147,7 +147,7 @@ func (v *Version) keysOf(ctx context.Context, s selection, clock int64) (keys []
 
 // scanPrefix visits the unexpired rows whose keys start with prefix, in any order. Rows are stored by the hash of their key,
 // so it reads the whole view unless an index matches.
-func (v *Version) scanPrefix(ctx context.Context, prefix []byte, clock int64, visit func(by, value []byte) error) error {
+func (v *Version) scanPrefix(ctx context.Context, prefix []byte, clock int64, memory *footprint, visit func(by, value []byte) error) error {
 	if index, scan := v.indexFor(prefix); index != nil {
 		return index.Scan(ctx, scan, clock, func(by, value []byte) error {
 			if !bytes.HasPrefix(by, prefix) {
@@ -156,7 +156,7 @@ func (v *Version) scanPrefix(ctx context.Context, prefix []byte, clock int64, vi
 			return visit(by, value)
 		})
 	}
-	return v.table.Range(ctx, 0, math.MaxUint64, func(e state.Entry) error {
+	return memory.scan(ctx, v.table, 0, math.MaxUint64, func(e state.Entry) error {
 		if !bytes.HasPrefix(e.Key, prefix) || expired(&e, clock) {
 			return nil
 		}

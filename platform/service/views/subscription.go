@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -51,14 +52,15 @@ type subscription struct {
 	filter   string // the fingerprint of the request's selector
 	rows     selection
 	at       position
-	complete bool   // the snapshot is complete
-	nextHash uint64 // of the snapshot's next chunk
+	complete bool      // the snapshot is complete
+	nextHash uint64    // of the snapshot's next chunk
+	memory   footprint // of the current event
 }
 
 // follow passes a snapshot of a view to emit, and then its committed changes, until ctx ends or emit fails. If the cursor's
 // position is still available, it omits the snapshot. It calls emit at least once per heartbeatInterval.
 func (s *Service) follow(ctx context.Context, r request, emit func(*event) error) error {
-	sub := &subscription{request: r, filter: r.rows.fingerprint()}
+	sub := &subscription{request: r, filter: r.rows.fingerprint(), memory: footprint{Reservation: admission.Reserve(ctx)}}
 	if r.cursor != "" && r.cursor != SnapshotCursor {
 		at, filter, err := parseCursor(r.cursor)
 		if err != nil {
@@ -112,6 +114,7 @@ func (s *subscription) run(ctx context.Context, emit func(*event) error) error {
 				return err
 			}
 		}
+		s.memory.release()
 		if due = false; wait {
 			select {
 			case <-p.advanced:
@@ -144,6 +147,13 @@ func (s *subscription) step(ctx context.Context, p *progress) (e event, wait boo
 			e.changes = append(e.changes, c.changes...)
 		}
 	}
+	size := 0 // all subscribers share the changes, and each encodes one response at a time
+	for i := 0; i < len(e.changes) && size < responseBytes; i++ {
+		size += e.changes[i].size()
+	}
+	if err := s.memory.add(ctx, admission.Copies*size); err != nil {
+		return e, false, err
+	}
 	if atHead := s.at == p.head.position(); s.complete || !atHead {
 		return e, atHead, nil
 	}
@@ -159,12 +169,13 @@ func (s *subscription) step(ctx context.Context, p *progress) (e event, wait boo
 func (s *subscription) readChunk(ctx context.Context, head moment) (chunk []change, err error) {
 	add := func(hash uint64, by, value []byte) error {
 		c, err := head.encode(hash, by, nil, value)
-		if len(c.rows) > 0 {
-			chunk = append(chunk, c)
+		if err != nil || len(c.rows) == 0 {
+			return err
 		}
-		return err
+		chunk = append(chunk, c)
+		return s.memory.add(ctx, c.size())
 	}
-	keys, err := head.keysOf(ctx, s.rows, head.clock)
+	keys, err := head.keysOf(ctx, s.rows, head.clock, &s.memory)
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +192,7 @@ func (s *subscription) readChunk(ctx context.Context, head moment) (chunk []chan
 	if s.rows.all() {
 		span := last / uint64(max(head.table.Blocks(0, last)/chunkBlocks, 1))
 		last = s.nextHash + min(span, last-s.nextHash)
-		err = head.table.Range(ctx, s.nextHash, last, func(e state.Entry) error {
+		err = s.memory.scan(ctx, head.table, s.nextHash, last, func(e state.Entry) error {
 			if expired(&e, head.clock) {
 				return nil
 			}

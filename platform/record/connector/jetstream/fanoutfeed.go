@@ -38,7 +38,7 @@ func (f *feed) share(d delivery) bool {
 		s.solo -= f.weight()
 		return false
 	}
-	if s.fanout == nil || d.pending*uint64(f.weight()) < minFanoutBacklog || d.pending < minFeed {
+	if s.fanout == nil || f.client.feeds > 0 || d.pending*uint64(f.weight()) < minFanoutBacklog || d.pending < minFeed {
 		return false
 	}
 	m := s.fanout.join(f.partition, d.stream, f.weight())

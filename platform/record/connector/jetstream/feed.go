@@ -50,6 +50,7 @@ type feed struct {
 	reconnects uint64 // of the connection, when the consumer was made
 	restarted  bool   // the stream may have been replaced; see reader.confirmRestart
 
+	client     clientFeed
 	sharing    sharing
 	replay     replay
 	gaps       gapCheck
@@ -60,7 +61,7 @@ type feed struct {
 var errQuiet = errors.New("no message received")
 
 func openFeed(ctx context.Context, nc *nats.Conn, t Topic, partition int, from startAt) (*feed, error) {
-	f := &feed{nc: nc, topic: t, partition: partition, timer: time.NewTimer(time.Hour), replay: replay{watch: t.watch(nc)}}
+	f := &feed{nc: nc, topic: t, partition: partition, timer: time.NewTimer(time.Hour), replay: replay{watch: t.watch(nc)}, client: newClientFeed(ctx)}
 	if err := f.start(ctx, from); err != nil {
 		f.close()
 		return nil, err
@@ -78,6 +79,10 @@ func (f *feed) start(ctx context.Context, from startAt) error {
 		at, err = f.topic.seek(ctx, f.nc, f.partition, from)
 	}
 	if err != nil {
+		return err
+	}
+	if err := f.client.reserveStart(ctx, f.partition, at); err != nil {
+		at.consumer.delete(f.nc)
 		return err
 	}
 	f.consumer, f.last, f.expect, f.asked = at.consumer, at.consumer.before, 1, 0
@@ -113,6 +118,7 @@ func (f *feed) close() {
 	f.stop()
 	f.sharing.close()
 	f.timer.Stop()
+	f.client.memory.Release()
 }
 
 // batch is how many messages to ask for at once.
@@ -121,7 +127,7 @@ func (f *feed) batch() int {
 	if f.avgSize > 0 {
 		n = min(max(feedBytes/f.avgSize, minFeed), maxFeed)
 	}
-	return min(n, cmp.Or(f.consumer.maxBatch, n))
+	return f.client.batch(min(n, cmp.Or(f.consumer.maxBatch, n)), f.avgSize)
 }
 
 // ask keeps at least half a batch of messages on their way.
@@ -147,9 +153,8 @@ func (f *feed) ask() error {
 	return nil
 }
 
-// next gives the next message. With wait 0 it does not wait; errQuiet says that
-// nothing came, in that time or so far.
-func (f *feed) next(ctx context.Context, wait time.Duration) (*nats.Msg, delivery, error) {
+// deliver is next without the memory accounting.
+func (f *feed) deliver(ctx context.Context, wait time.Duration) (*nats.Msg, delivery, error) {
 	if f.shared() {
 		return f.nextShared(ctx, wait)
 	}
