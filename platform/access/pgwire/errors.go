@@ -14,8 +14,10 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/sql/dialect"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/query"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -42,6 +44,7 @@ const (
 	noFunction         = "42883"
 	noTable            = "42P01"
 	denied             = "42501"
+	diskFull           = "53100"
 	tooManyConnections = "53300"
 	overLimit          = "53400"
 	tooLarge           = "54000"
@@ -69,7 +72,7 @@ var codes = []struct {
 	{errCancelled, cancelled}, {errTimeout, cancelled}, {context.Canceled, cancelled}, {context.DeadlineExceeded, cancelled}, {admission.ErrStalled, cancelled},
 	{auth.ErrUnauthenticated, badPassword}, {auth.ErrThrottled, badPassword}, {auth.ErrDenied, denied},
 	{query.ErrBusy, overLimit}, {catalog.ErrLimit, overLimit}, {catalog.ErrStale, superseded}, {catalog.ErrTooLarge, tooLarge}, {catalog.ErrInvalid, syntaxError}, {catalog.ErrNotFound, noTable},
-	{pipelines.ErrRefused, wrongState},
+	{pipelines.ErrRefused, wrongState}, {jetstream.ErrFull, diskFull}, {blob.ErrFull, diskFull},
 }
 
 // refusalAt returns the refusal for an error in a statement that starts at an offset of the client's query.

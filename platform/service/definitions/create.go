@@ -105,6 +105,9 @@ func (x *execution) insertName(table, statement string) string {
 
 // deployScript creates or replaces the pipeline of a statement. It returns when queries see the new definition.
 func (x *execution) deployScript(ctx context.Context, d *frontend.Definition, what string, s *script) error {
+	if err := x.deploy.Options.Topics.CheckSpace(); err != nil {
+		return err
+	}
 	_, existed := x.deploy.Catalog().PipelineNamed(x.namespace, s.pipeline)
 	applied, err := x.apply(ctx, d, what, s)
 	if err != nil {

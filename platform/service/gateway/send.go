@@ -96,7 +96,11 @@ func (g *Gateway) store(ctx context.Context, p *catalog.Pipeline, requests []*re
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeLimit)
 	defer cancel()
-	original, err := jetstream.StoreFrame(ctx, g.options.Topics.Conn(), topics.Convert(t), 0, stored, id)
+	var original uint64
+	err = g.options.Topics.Write(ctx, func(ctx context.Context) (err error) {
+		original, err = jetstream.StoreFrame(ctx, g.options.Topics.Conn(), topics.Convert(t), 0, stored, id)
+		return err
+	})
 	if err != nil || original == 0 {
 		return false, err
 	}

@@ -2,6 +2,7 @@ package topics
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -78,7 +79,14 @@ func (s *Service) publishOnce(ctx context.Context, t *catalog.Topic, rec jetstre
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	duplicate, err := jetstream.PublishOnce(ctx, s.options.Conn, Convert(t), rec, id)
+	duplicate := false
+	err = s.Write(ctx, func(ctx context.Context) (err error) {
+		duplicate, err = jetstream.PublishOnce(ctx, s.options.Conn, Convert(t), rec, id)
+		return err
+	})
+	if s.noteWrite(t, err); errors.Is(err, jetstream.ErrFull) {
+		return out, err
+	}
 	if err != nil {
 		return out, fmt.Errorf("%w; retry with the same idempotency key", s.explain(err))
 	}

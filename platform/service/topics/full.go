@@ -1,11 +1,13 @@
 package topics
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -42,4 +44,59 @@ func (s *Service) Full() string {
 		return ""
 	}
 	return fmt.Sprintf("NATS has no storage space left, and rejected records for topic %s at %s", r.topic, r.at.UTC().Format(time.RFC3339))
+}
+
+// fullPoll is how often a pending write checks whether the disk has become full. A stream that has failed to write does not
+// respond at all.
+const fullPoll = 250 * time.Millisecond
+
+// diskFullError reports that the disk of the embedded NATS is full.
+type diskFullError struct{}
+
+func (diskFullError) Error() string { return "cannot store data: the server's disk is full" }
+
+func (diskFullError) Unwrap() error { return jetstream.ErrFull }
+
+// Hint returns the suggested fix.
+func (diskFullError) Hint() string {
+	return "free up space on the disk that contains the data directory, and then retry; the server recovers without a restart"
+}
+
+// CheckSpace returns an error that wraps jetstream.ErrFull if the disk of the embedded NATS is full.
+func (s *Service) CheckSpace() error {
+	if s.options.DiskFull != nil && s.options.DiskFull() {
+		return diskFullError{}
+	}
+	return nil
+}
+
+// Write calls store, which stores messages for a client. If there is no space for them, it fails quickly, and with the same
+// error for every kind of request.
+func (s *Service) Write(ctx context.Context, store func(context.Context) error) error {
+	if err := s.CheckSpace(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watch := time.AfterFunc(fullPoll, func() {
+		for s.CheckSpace() == nil {
+			if !backoff.Sleep(ctx, fullPoll) {
+				return
+			}
+		}
+		cancel(diskFullError{})
+	})
+	defer watch.Stop()
+	switch err := store(ctx); {
+	case err == nil:
+		return nil
+	case errors.Is(context.Cause(ctx), diskFullError{}), s.CheckSpace() != nil:
+		return diskFullError{}
+	case errors.Is(err, jetstream.ErrLocalFull):
+		return s.explain(err)
+	case errors.Is(err, jetstream.ErrFull):
+		return s.explain(fmt.Errorf("cannot store data: %w", jetstream.ErrFull))
+	default:
+		return err
+	}
 }

@@ -2,6 +2,7 @@ package topics
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -212,7 +213,7 @@ func checkHeader(name string, value []byte) error {
 
 // PublishRecords stores records of a topic before it returns.
 func (s *Service) PublishRecords(ctx context.Context, t *catalog.Topic, records []jetstream.Record) (position string, err error) {
-	return s.publish(ctx, t, func(p *jetstream.Publisher) error {
+	return s.publish(ctx, t, func(ctx context.Context, p *jetstream.Publisher) error {
 		return p.PublishAll(ctx, records)
 	})
 }
@@ -223,16 +224,28 @@ func (s *Service) Acknowledge(ctx context.Context) error {
 	if s.options.Acknowledge == nil {
 		return nil
 	}
-	return s.options.Acknowledge(ctx)
+	err := s.options.Acknowledge(ctx)
+	if err != nil {
+		return cmp.Or(s.CheckSpace(), err)
+	}
+	return nil
 }
 
-func (s *Service) publish(ctx context.Context, t *catalog.Topic, send func(*jetstream.Publisher) error) (position string, err error) {
+func (s *Service) publish(ctx context.Context, t *catalog.Topic, send func(context.Context, *jetstream.Publisher) error) (position string, err error) {
+	err = s.Write(ctx, func(ctx context.Context) (err error) {
+		position, err = s.sendAndFlush(ctx, t, send)
+		return err
+	})
+	return position, err
+}
+
+func (s *Service) sendAndFlush(ctx context.Context, t *catalog.Topic, send func(context.Context, *jetstream.Publisher) error) (position string, err error) {
 	p, err := s.acquire(ctx, t)
 	if err != nil {
 		return "", fmt.Errorf("cannot publish to topic %s: %w", t.Name, err)
 	}
 	defer func() { s.release(p, err) }()
-	if err = send(p.pub); err == nil {
+	if err = send(ctx, p.pub); err == nil {
 		err = p.pub.Flush(ctx)
 	}
 	if err == nil {
@@ -275,7 +288,7 @@ func (s *Service) PublishFrames(ctx context.Context, r *weirv1.PublishFramesRequ
 		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "cannot publish to topic %s: the request is %d bytes long, but the limit is %d", t.Name, total, MaxPublishBytes), "publish fewer frames per request")
 	}
 	out := &weirv1.PublishFramesResponse{}
-	out.Position, err = s.publish(ctx, t, func(p *jetstream.Publisher) error {
+	out.Position, err = s.publish(ctx, t, func(ctx context.Context, p *jetstream.Publisher) error {
 		for _, f := range r.GetFrames() {
 			rows, err := p.PublishFrame(ctx, int(f.GetPartition()), f.GetData())
 			if err != nil {

@@ -50,6 +50,8 @@ type Options struct {
 	AlwaysReplicate bool
 	// Trouble says why streams refuse messages; empty, or nil: they do not.
 	Trouble func() string
+	// DiskFull reports whether the disk that stores all streams is full. It can be nil.
+	DiskFull func() bool
 	// Sync waits until the changes to streams are durable. It can be nil.
 	Sync func(context.Context) error
 	// Acknowledge waits until the messages that Conn has published can be confirmed to a client. It can be nil.
