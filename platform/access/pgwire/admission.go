@@ -26,7 +26,7 @@ const (
 // peer lets the admission pool end a connection.
 type peer struct{ conn net.Conn }
 
-// Interrupt implements admission.Peer. Login resets the deadlines, so a connection that must not write is closed.
+// Interrupt implements admission.Peer.
 func (p peer) Interrupt(keepWriting bool) {
 	if !keepWriting {
 		p.Disconnect()

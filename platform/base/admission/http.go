@@ -11,7 +11,7 @@ import (
 
 const (
 	// requestWindow is how much of an HTTP/2 request body a server buffers before the handler reads it.
-	requestWindow = 512 << 10
+	requestWindow = 256 << 10
 	// ResponseWindow is the same for a response that a process forwards.
 	ResponseWindow = 64 << 10
 	// maxStreams limits the concurrent requests of an HTTP/2 connection.

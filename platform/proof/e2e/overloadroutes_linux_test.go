@@ -65,6 +65,9 @@ func uploads(t *testing.T, openAPI []byte, webhook string) (all []stall) {
 	protoregistry.GlobalFiles.RangeFiles(func(file protoreflect.FileDescriptor) bool {
 		for i := range file.Services().Len() {
 			service := file.Services().Get(i)
+			if name := string(service.FullName()); !strings.HasPrefix(name, "weir.") && !strings.HasPrefix(name, "grpc.") {
+				continue // a service of a client library
+			}
 			for j := range service.Methods().Len() {
 				path := fmt.Sprintf("/%s/%s", service.FullName(), service.Methods().Get(j).Name())
 				all = append(all, stall{method: "POST", path: path, content: "application/grpc-web", body: message, upload: true})
