@@ -64,8 +64,12 @@ func runAcknowledged(ctx context.Context, c *config) error {
 		rates := make([][]float64, len(sides))
 		for range c.rounds {
 			for i, s := range sides {
-				rate, err := s.rate()
+				stop, err := c.profiled(fmt.Sprintf("%d.%d", clients, i))
 				if err != nil {
+					return err
+				}
+				rate, err := s.rate()
+				if stop(); err != nil {
 					return fmt.Errorf("%s: %w", s.name, err)
 				}
 				rates[i] = append(rates[i], rate)

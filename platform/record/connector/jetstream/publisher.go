@@ -245,6 +245,13 @@ func (p *Publisher) PublishFrame(ctx context.Context, partition int, stored []by
 
 // Flush waits until everything published is stored.
 func (p *Publisher) Flush(ctx context.Context) error {
+	// The records of concurrent callers accumulate while earlier messages are in flight, and then share a frame. A
+	// replicated stream would take too long to acknowledge those.
+	if p.topic.Layout == Frames && p.topic.Replicas <= 1 {
+		if err := p.flight.flush(ctx); err != nil {
+			return fmt.Errorf("cannot publish to topic %s: %w", p.topic.Name, err)
+		}
+	}
 	p.mu.Lock()
 	if p.err == nil {
 		_ = p.closeAll(ctx) // the error is in p.err
