@@ -18,7 +18,7 @@ const MaxIDBytes = 256
 // onceLimit is how long JetStream may take to store such a record.
 const onceLimit = 10 * time.Second
 
-// PublishOnce stores a record synchronously. With an ID, it deduplicates for as long as the topic
+// PublishOnce stores a record synchronously. With an ID, it deduplicates for as long as the stream
 // retains the record, and reports a repeat as duplicate.
 func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec jetstream.Record, id string) (out Receipt, err error) {
 	t, err := s.findForID(namespace, topic, id)

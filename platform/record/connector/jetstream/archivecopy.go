@@ -18,6 +18,8 @@ type copyLimit struct {
 	last   uint64
 	bytes  int64
 	minAge time.Duration
+	// keepsIDs leaves records with a deduplication ID for DuplicateWindow. After a restart, NATS knows only the IDs in the stream.
+	keepsIDs bool
 }
 
 const (
@@ -45,6 +47,9 @@ func (t Topic) copyStream(ctx context.Context, nc *nats.Conn, e *topicarchive.Ed
 		m, d, err := f.nextToCopy(ctx, e, limit.last)
 		if err != nil || m == nil || d.timeNanos > newest {
 			return err
+		}
+		if limit.keepsIDs && t.isOnceSubject(m.Subject) && time.Since(time.Unix(0, d.timeNanos)) < DuplicateWindow {
+			return nil
 		}
 		if err := t.copyMessage(ctx, e, m, d); err != nil {
 			return err

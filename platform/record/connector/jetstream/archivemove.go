@@ -65,6 +65,9 @@ func (a *Archiver) due(v archiveView) (limit copyLimit, ok bool) {
 	if v.shard.MaxAge > 0 {
 		age = min(age, v.shard.MaxAge/4)
 	}
+	if age > 0 && v.shard.isOnceSubject(a.oldest.Subject) {
+		age = max(age, 2*DuplicateWindow)
+	}
 	limit = copyLimit{last: s.last, bytes: topicarchive.SegmentBytes - 1<<20, minAge: a.SyncDelay}
 	switch oldest := time.Since(a.oldest.Time); {
 	case s.first > v.archive.Last+1:
@@ -74,7 +77,7 @@ func (a *Archiver) due(v archiveView) (limit copyLimit, ok bool) {
 	case int64(s.bytes) > target/2:
 		limit.bytes = min(limit.bytes, int64(s.bytes)-target/4)
 	case age > 0 && oldest > age:
-		limit.minAge = max(limit.minAge, age/2)
+		limit.minAge, limit.keepsIDs = max(limit.minAge, age/2), true
 	default:
 		return limit, false
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/nats-io/nats.go"
 	nats_js "github.com/nats-io/nats.go/jetstream"
@@ -19,8 +20,16 @@ func (t Topic) onceSubject(partition int, id string) string {
 	return t.root() + fmt.Sprint(partition) + ".o." + hex.EncodeToString(sum[:16])
 }
 
+// isOnceSubject reports whether PublishOnce has stored a message.
+func (t Topic) isOnceSubject(subject string) bool {
+	rest, ours := strings.CutPrefix(subject, t.root())
+	_, rest, _ = strings.Cut(rest, ".")
+	return ours && strings.HasPrefix(rest, "o.")
+}
+
 // PublishOnce stores a record with a deduplication ID and waits for the acknowledgement. While the
-// topic retains the record, another with the same ID is not stored and duplicate is true.
+// stream retains the record, another with the same ID is not stored and duplicate is true. A tiered topic also remembers
+// the ID for DuplicateWindow, because it can move the record out of the stream before the client retries.
 func PublishOnce(ctx context.Context, nc *nats.Conn, t Topic, rec Record, id string) (duplicate bool, err error) {
 	t = t.Normalize()
 	r := record{key: rec.Key, value: rec.Value, timeMicros: rec.TimeMicros, headers: rec.Headers}
@@ -40,12 +49,16 @@ func PublishOnce(ctx context.Context, nc *nats.Conn, t Topic, rec Record, id str
 	}
 	h := nats.Header{}
 	setRecord(h, r, rec.timed())
-	_, err = t.publishWithRetry(ctx, js, &nats.Msg{Subject: t.onceSubject(partition, id), Header: h, Data: rec.Value}, true, nats_js.WithExpectLastSequencePerSubject(0))
+	subject := t.onceSubject(partition, id)
+	if t.Tiering != nil {
+		h.Set(nats_js.MsgIDHeader, subject)
+	}
+	ack, err := t.publishWithRetry(ctx, js, &nats.Msg{Subject: subject, Header: h, Data: rec.Value}, true, nats_js.WithExpectLastSequencePerSubject(0))
 	if api := (*nats_js.APIError)(nil); errors.As(err, &api) && api.ErrorCode == nats_js.JSErrCodeStreamWrongLastSequence {
 		return true, nil
 	}
 	if err != nil {
 		return false, fmt.Errorf("cannot publish to topic %s: %w", t.Name, err)
 	}
-	return false, nil
+	return ack.Duplicate, nil
 }

@@ -268,3 +268,30 @@ func TestTableWithoutAKeyDoesNotIgnoreCompaction(t *testing.T) {
 		}
 	}
 }
+
+func TestARetryIsADuplicateAfterItsRecordWasDueToMove(t *testing.T) {
+	for name, c := range map[string]struct {
+		tiering Tiering
+		stays   bool // in the stream, where a restart of NATS finds its ID
+	}{"age": {Tiering{LocalAge: time.Nanosecond}, true}, "size": {Tiering{LocalBytes: 16 << 10}, false}} {
+		r := newTierRig(t, serve(t), Topic{Partitions: 1}, c.tiering)
+		r.move()
+		other := func() {
+			_, err := r.nc.RequestWithContext(within(t), "t.key", make([]byte, 1000))
+			r.must(err)
+		}
+		other()
+		for attempt := range 30 {
+			shard, err := r.archivers[0].Shard()
+			r.must(err)
+			if duplicate, err := PublishOnce(within(t), r.nc, shard, Record{Value: []byte("v")}, "id"); err != nil || duplicate != (attempt > 0) {
+				t.Fatalf("%s: attempt %d returned %t and %v", name, attempt, duplicate, err)
+			}
+			other()
+			r.move()
+		}
+		if s, err := r.topic.streamInfo(t.Context(), r.nc); err != nil || s.first < 2 || (s.first == 2) != c.stays {
+			t.Errorf("%s: the stream starts at %d: %v", name, s.first, err)
+		}
+	}
+}
