@@ -46,12 +46,12 @@ func (s state) announced(ctx context.Context, nc *nats.Conn) (a announcement, er
 func (t Topic) announce(ctx context.Context, nc *nats.Conn, s state, previous announcement, name string) error {
 	_, err := storeAfter(ctx, nc, previous.subject(), previous.sequence, []byte(name))
 	if errors.Is(err, ErrNoTopic) {
-		if err = createAnnouncements(ctx, nc); err == nil {
+		if err = createAnnouncements(ctx, nc, s.replicas); err == nil {
 			_, err = storeAfter(ctx, nc, previous.subject(), 0, []byte(name))
 		}
 	}
-	if rejected, ok := errors.AsType[*nats_js.APIError](err); errors.Is(err, ErrFull) || ok && rejected.ErrorCode == noStorage {
-		return t.configureTiered(ctx, nc, s, previous.dir+name) // only trimming can make room for a message
+	if rejected, ok := errors.AsType[*nats_js.APIError](err); errors.Is(err, ErrFull) || ok && (rejected.ErrorCode == noStorage || rejected.ErrorCode == noPeers) {
+		return t.configureTiered(ctx, nc, s, previous.dir+name) // trimming must not wait for room or for a third server
 	}
 	if err != nil {
 		return fmt.Errorf("write to stream %s: %w", announcementStream, err)
@@ -59,7 +59,8 @@ func (t Topic) announce(ctx context.Context, nc *nats.Conn, s state, previous an
 	return nil
 }
 
-func createAnnouncements(ctx context.Context, nc *nats.Conn) error {
+// createAnnouncements fails while a server is down if the topic has three replicas, because all tiered topics would depend on one server.
+func createAnnouncements(ctx context.Context, nc *nats.Conn, topicReplicas int) error {
 	js, err := jsdomain.New(nc)
 	if err != nil {
 		return err
@@ -69,7 +70,7 @@ func createAnnouncements(ctx context.Context, nc *nats.Conn) error {
 		Storage: nats_js.FileStorage, Replicas: 3, MaxMsgsPerSubject: 1,
 	}
 	err = natslimits.CreateStream(ctx, js, config, announcementBytes)
-	if rejected, ok := errors.AsType[*nats_js.APIError](err); ok && (rejected.ErrorCode == noPeers || rejected.ErrorCode == noReplicas) {
+	if rejected, ok := errors.AsType[*nats_js.APIError](err); ok && (rejected.ErrorCode == noPeers || rejected.ErrorCode == noReplicas) && topicReplicas < config.Replicas {
 		config.Replicas = 1
 		err = natslimits.CreateStream(ctx, js, config, announcementBytes)
 	}
