@@ -30,13 +30,13 @@ const (
 
 // DamageError reports that the stored records of a topic are corrupt, missing or unreadable.
 type DamageError struct {
-	Topic, Stream, Cause string
+	Stream, Cause string
 	// Replicated means that it concerns one of several copies.
 	Replicated bool
 }
 
 func (e *DamageError) Error() string {
-	return fmt.Sprintf("stream %s of topic %s is damaged: %s; run weir doctor", e.Stream, e.Topic, e.Cause)
+	return fmt.Sprintf("stream %s is damaged: %s; run weir doctor", e.Stream, e.Cause)
 }
 
 // Is makes the damage of the only copy a permanent failure.
@@ -51,7 +51,7 @@ func isDamagedReplica(err error) bool {
 func (t Topic) verifyFiles(ctx context.Context, nc *nats.Conn, server string, from, to uint64) (verification.Response, error) {
 	r, err := verification.AskAll(ctx, nc, server, verification.Request{Stream: t.Stream, From: from, To: to})
 	if r.Damage != "" {
-		err = &DamageError{Topic: t.Name, Stream: t.Stream, Cause: r.Damage, Replicated: r.Replicated}
+		err = &DamageError{Stream: t.Stream, Cause: r.Damage, Replicated: r.Replicated}
 	}
 	return r, err
 }
@@ -72,8 +72,9 @@ func (t Topic) verifyOnLeader(ctx context.Context, nc *nats.Conn, from, to uint6
 }
 
 // explainOffline returns a *DamageError if err is the response for a stream that is offline because of damage, and otherwise err.
+// NATS does not respond at all to a request for a message of such a stream.
 func (t Topic) explainOffline(ctx context.Context, nc *nats.Conn, err error) error {
-	if rejected, ok := errors.AsType[*nats_js.APIError](err); ok && rejected.ErrorCode == streamOffline {
+	if rejected, ok := errors.AsType[*nats_js.APIError](err); ok && rejected.ErrorCode == streamOffline || errors.Is(err, context.DeadlineExceeded) {
 		if _, damage := t.verifyFiles(ctx, nc, "", 0, 0); errors.As(damage, new(*DamageError)) {
 			return damage
 		}
@@ -159,7 +160,7 @@ func (f *feed) probeGap(ctx context.Context, to uint64) error {
 		if s, err = t.streamInfo(ctx, f.nc); err != nil || s.deleted > 0 || sequence < s.first {
 			return err
 		}
-		return &DamageError{Topic: t.Name, Stream: t.Stream, Cause: fmt.Sprintf("the NATS server cannot read message %d", sequence)}
+		return &DamageError{Stream: t.Stream, Cause: fmt.Sprintf("the NATS server cannot read message %d", sequence)}
 	}
 	return nil
 }

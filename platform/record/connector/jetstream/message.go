@@ -45,7 +45,7 @@ func (t Topic) message(ctx context.Context, nc *nats.Conn, q messageQuery) (stor
 		Message *stored `json:"message"`
 	}
 	if err := request(ctx, nc, "STREAM.MSG.GET."+t.Stream, q, &answer); err != nil {
-		return stored{}, false, fmt.Errorf("cannot read a message from stream %s: %w", t.Stream, err)
+		return stored{}, false, fmt.Errorf("cannot read a message from stream %s: %w", t.Stream, t.explainOffline(ctx, nc, err))
 	}
 	switch {
 	case answer.notFound():
