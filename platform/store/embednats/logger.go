@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 )
 
@@ -20,6 +22,8 @@ const (
 	writeErrorLine = "ritical write error: "
 	// unopenedLine has the name of a stream and the reason why it was skipped at startup.
 	unopenedLine = "Error recreating stream %q: %v"
+	// replicaFailedLine means that a server of a cluster has given up its replica of a stream until JetStream restarts.
+	replicaFailedLine = "Stream create failed for"
 	// corruptBlockLine has the path of a block that NATS is about to cut at a corrupt record.
 	corruptBlockLine = "indexCacheBuf corrupt record state in %s"
 )
@@ -58,6 +62,10 @@ func (l *logger) Warnf(format string, v ...any) {
 	switch {
 	case strings.Contains(format, unopenedLine) && len(v) == 2:
 		l.unopened.Store(fmt.Sprint(v[0]), fmt.Sprint(v[1]))
+	case strings.Contains(format, replicaFailedLine) && len(v) > 0:
+		if err, _ := v[len(v)-1].(error); server.IsNatsErr(err, server.JSStreamStoreFailedF) {
+			l.mark(fmt.Sprintf(format, v...))
+		}
 	case strings.Contains(format, corruptBlockLine) && len(v) > 0:
 		if err := storecheck.NoteCorrupt(fmt.Sprint(v[0])); err != nil {
 			l.log.Error("cannot keep a copy of a corrupt block", "error", err)
