@@ -34,9 +34,12 @@ func TestDiskFaults(t *testing.T) {
 				t.Parallel()
 				rng := rand.New(rand.NewPCG(testseed.Next(t), 0))
 				w := newFaultWorld(t, rng, size.servers)
-				if kind := rng.IntN(6); kind < len(fileFaults) {
+				switch kind := rng.IntN(6); {
+				case kind == 0 && size.servers > 1 && rng.IntN(2) == 0:
+					w.damageRunningReplica()
+				case kind < len(fileFaults):
 					w.damageFile(fileFaults[kind])
-				} else {
+				default:
 					w.failCalls([]string{"write,pwrite64", "fsync,fdatasync"}[kind-len(fileFaults)])
 				}
 				w.publish()
@@ -142,6 +145,25 @@ func (w *faultWorld) damageFile(fault fileFault) {
 	w.must(os.WriteFile(w.file, content, 0o600))
 	w.must(server.Start(w.Context()))
 	w.resume()
+}
+
+// damageRunningReplica changes the checksum of a block's last record. The server must repair it without a restart of its process.
+func (w *faultWorld) damageRunningReplica() {
+	w.file = w.selectFile(func(path string) bool { return strings.Contains(path, "+plain/msgs/") && filepath.Ext(path) == ".blk" })
+	w.Logf("changed while running: %s", w.file)
+	content, err := os.ReadFile(w.file)
+	w.must(err)
+	f, err := os.OpenFile(w.file, os.O_WRONLY, 0)
+	w.must(err)
+	_, err = f.WriteAt([]byte{^content[len(content)-1]}, int64(len(content)-1))
+	w.must(errors.Join(err, f.Close()))
+	w.requireResults()
+	w.eventually("the damage to be found", func() error {
+		if _, err := w.weir("", "doctor", "--full"); !w.namesCause(w.lastLog()) {
+			return errors.Join(errors.New("the server log does not name the file"), err)
+		}
+		return nil
+	})
 }
 
 var appendedFile = regexp.MustCompile(`\.blk$|journal|raft\.db$|wal`)
