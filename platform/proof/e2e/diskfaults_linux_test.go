@@ -128,7 +128,7 @@ func (w *faultWorld) damageFile(fault fileFault) {
 	}
 	stopped := server.Start(w.Context()) != nil
 	switch {
-	case stopped && !single && fault.name != "unreadable":
+	case stopped && !single && fault.name != "unreadable" && filepath.Base(w.file) != "cluster-member": // no other server can confirm its identity
 		w.Fatal("the server has not repaired the file")
 	case stopped:
 		w.requireCause(w.lastLog())

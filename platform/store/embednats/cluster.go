@@ -88,7 +88,7 @@ func ensureMembership(ctx context.Context, o Options) error {
 	name, err := os.ReadFile(path)
 	switch {
 	case err == nil && (o.Cluster == nil || string(name) != o.Name):
-		return fmt.Errorf("%s belongs to server %q of a NATS cluster; start it with that --node-id and with --nats-peers", o.DataDir, name)
+		return fmt.Errorf("%s belongs to server %q of a NATS cluster; start it with that --node-id and with --nats-peers, or correct the node ID in %s", o.DataDir, name, path)
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	case o.Cluster == nil:
