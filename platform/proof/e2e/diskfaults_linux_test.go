@@ -31,6 +31,9 @@ func TestDiskFaults(t *testing.T) {
 	for _, size := range []struct{ servers, seeds int }{{1, 3}, {3, 1}} {
 		for i := range max(size.seeds, *diskFaultSeeds) {
 			t.Run(fmt.Sprintf("servers=%d/%d", size.servers, i), func(t *testing.T) {
+				if size.servers > 1 && *diskFaultSeeds == 0 {
+					testseed.SkipUnlessFull(t)
+				}
 				t.Parallel()
 				rng := rand.New(rand.NewPCG(testseed.Next(t), 0))
 				w := newFaultWorld(t, rng, size.servers)
