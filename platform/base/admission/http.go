@@ -52,7 +52,7 @@ func (p *Pool) Protect(s *http.Server, reject func(http.ResponseWriter, *http.Re
 		defer x.leave()
 		r = r.WithContext(x)
 		if r.ContentLength != 0 {
-			x.body = body{x: x, ReadCloser: r.Body, length: r.ContentLength, memory: Reservation{client: x.client}}
+			x.body = body{x: x, ReadCloser: r.Body, length: r.ContentLength, compressed: isCompressed(r.Header), memory: Reservation{client: x.client}}
 			x.body.open.Store(true)
 			r.Body = &x.body
 		}

@@ -2,6 +2,7 @@ package admission
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -75,6 +76,10 @@ func handle(w http.ResponseWriter, r *http.Request) {
 	case "/upload":
 		body, err := io.ReadAll(r.Body)
 		fmt.Fprint(w, len(body), err)
+	case "/decompress":
+		unpacked, _ := gzip.NewReader(r.Body)
+		n, _ := io.Copy(io.Discard, unpacked)
+		fmt.Fprint(w, n, exchangeOf(r.Context()).body.memory.bytes >= Copies*n)
 	case "/download":
 		w.Write(make([]byte, downloadBytes))
 	case "/subscribe":
@@ -120,6 +125,25 @@ func stalling(size int) io.Reader {
 
 func TestAStalledUploadEnds(t *testing.T) {
 	eachProtocol(t, func(s *site) { s.expect("408  <nil>", "/upload", stalling(100)) })
+}
+
+func TestACompressedBodyReservesItsExpandedSize(t *testing.T) {
+	var body bytes.Buffer
+	packer := gzip.NewWriter(&body)
+	packer.Write(make([]byte, 4<<20))
+	packer.Close()
+	eachProtocol(t, func(s *site) {
+		request, _ := http.NewRequest(http.MethodPost, "http://server/decompress", bytes.NewReader(body.Bytes()))
+		request.Header.Set("Content-Encoding", "gzip")
+		response, err := s.Do(request)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		defer response.Body.Close()
+		if text, _ := io.ReadAll(response.Body); string(text) != "4194304 true" {
+			s.t.Errorf("the size and whether it was reserved: %s", text)
+		}
+	})
 }
 
 func TestAnUnreadResponseEnds(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync/atomic"
 )
 
@@ -14,6 +15,9 @@ const (
 	// Many concurrent uploads then complete one after another, instead of all waiting with a part of their bodies.
 	provenBytes = 64 << 10
 	aheadBytes  = 16 << 20
+	// A compressed body reserves its largest expansion with gzip, up to the limit of the API's messages.
+	maxExpansion     = 1032
+	maxExpandedBytes = 16 << 20
 )
 
 // body reserves memory for a request body while the handler reads it.
@@ -23,10 +27,19 @@ type body struct {
 	length int64       // declared, or -1
 	open   atomic.Bool // it has not been read to its end
 
+	compressed bool
+
 	memory   Reservation
 	retained int64 // bytes that the handler can still hold
 	streamed bool  // the handler discards what it has processed
 	limit    int64 // of the reservation, or 0
+}
+
+// isCompressed reports whether the handler may decompress the body of a request.
+func isCompressed(h http.Header) bool {
+	return slices.ContainsFunc([]string{"Content-Encoding", "Connect-Content-Encoding", "Grpc-Encoding"}, func(name string) bool {
+		return h.Get(name) != "" && h.Get(name) != "identity"
+	})
 }
 
 // Read implements io.Reader.
@@ -43,6 +56,10 @@ func (b *body) Read(p []byte) (int, error) {
 	size, target, buffered := Copies*b.retained, Copies*(b.retained+b.retained/2), int64(0)
 	if b.length > 0 && !b.streamed && (b.retained >= provenBytes || b.retained == b.length) {
 		target = Copies * min(b.length, b.retained+aheadBytes)
+	}
+	if b.compressed {
+		expanded := Copies * min(maxExpansion*b.retained, maxExpandedBytes)
+		size, target = size+expanded, target+expanded
 	}
 	if b.limit > 0 {
 		size, target = min(size, b.limit), min(target, b.limit)
