@@ -147,6 +147,8 @@ func (r *acknowledgedRun) openThreeServers() *Cluster {
 	r.start, r.kill = func() { r.must(c.Start(r.Context())) }, c.Kill
 	r.Cleanup(func() {
 		if r.kill(); r.Failed() {
+			out, _ := exec.Command("sh", "-c", "grep -hi damage "+dir+"/*.log | head -n 40").Output()
+			r.Logf("%s", out)
 			showTails(r.T, dir)
 		}
 		r.must(r.disk.Unmount())
@@ -231,7 +233,12 @@ func (r *acknowledgedRun) verify(when string) {
 	clear(r.counts)
 }
 
-func idRecord(id int64) []byte { return fmt.Appendf(nil, `{"id":%d}`, id) }
+// idRecord pads some records, so that many cuts follow the start of a new message block.
+func idRecord(id int64) []byte {
+	pad := make([]byte, []int{0, 0, 0, 16 << 10}[id%4])
+	rand.NewChaCha8([32]byte{}).Read(pad)
+	return fmt.Appendf(nil, `{"id":%d,"pad":"%x"}`, id, pad)
+}
 
 func orderTo(id string, o order) *weirv1.FunctionMessage {
 	value, _ := json.Marshal(o)

@@ -150,6 +150,7 @@ func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.List
 		if noted := store.Noted(); noted != nil {
 			return noted
 		}
+		closed.Replica = true
 		return closed.CheckRecords() // the metadata of the cluster has the configuration
 	}
 	if _, valid := store.Config(); !valid && store.HasRecords() && !store.AwaitsCreation() && (g.opened || !storecheck.IsTopic(store.Name())) {

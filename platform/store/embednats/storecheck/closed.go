@@ -26,6 +26,8 @@ type Closed struct {
 	Listing *Listing
 	// Unsynced is how long before the store's last write a power failure can have lost another one.
 	Unsynced time.Duration
+	// Replica means that NATS writes the messages since the last Raft snapshot again at each start, with their original times.
+	Replica bool
 	// Rebuilds is set by CheckRecords if NATS will rebuild the index.
 	Rebuilds bool
 }
@@ -112,6 +114,9 @@ func (c *Closed) CheckRecords() error {
 		blocks, runs, end = append(blocks, b), append(runs, b.runs...), max(end, b.lastTime)
 	}
 	synced := end - int64(c.Unsynced)
+	if c.Replica {
+		c.redate(blocks, end)
+	}
 	if err := c.checkHoles(blocks, synced); err != nil {
 		return err
 	}
@@ -127,6 +132,26 @@ func (c *Closed) CheckRecords() error {
 		return s.checkGaps(blocks, index, synced)
 	}
 	return nil
+}
+
+// redate gives the blocks that were written shortly before the last write the time of the newest message.
+func (c *Closed) redate(blocks []block, end int64) {
+	written, last := make([]time.Time, len(blocks)), time.Time{}
+	for i, b := range blocks {
+		if info, err := os.Stat(c.Store.blockPath(b.number)); err == nil {
+			if written[i] = info.ModTime(); written[i].After(last) {
+				last = written[i]
+			}
+		}
+	}
+	for i := range blocks {
+		if b := &blocks[i]; b.runs != nil && last.Sub(written[i]) <= c.Unsynced {
+			b.firstTime = end
+			for j := range b.holes {
+				b.holes[j].resumed = end
+			}
+		}
+	}
 }
 
 // isCurrent reports whether NATS accepts an index. Otherwise, it reads all blocks and cuts each at its first bad record.
