@@ -71,8 +71,9 @@ func (c *Cluster) configure(opts *server.Options) {
 	for _, peer := range c.Peers {
 		opts.Routes = append(opts.Routes, &url.URL{Scheme: "nats-route", Host: peer})
 	}
-	// NATS opens its routes only after a client port of its own, on which tokenAuth admits nobody.
+	// NATS opens its routes only after a client port of its own, which must admit nobody.
 	opts.DontListen, opts.Host, opts.Port = false, "127.0.0.1", server.RANDOM_PORT
+	opts.CustomClientAuthentication = &tokenAuth{port: &clientPort{}}
 }
 
 // IsClusterMember reports whether a data directory has joined a cluster.
