@@ -23,6 +23,11 @@ const (
 	clientBytes = 64 << 10
 	minClients  = 1024
 	maxClients  = 1 << 16
+	// The messages in transit can take burstShares shares while their clients keep up, because a client can request many at once.
+	burstShares = 3
+	// burstStall is the time without progress after which a client does not count as keeping up.
+	burstStall = 2 * time.Second
+	sweepEvery = 100 * time.Millisecond
 	// minTransitBytes lets a few messages of the largest size pass under any budget.
 	minTransitBytes = 4 * MaxPayloadBytes
 	acceptRetry     = 100 * time.Millisecond
@@ -48,7 +53,8 @@ type clientPort struct {
 	mu      sync.Mutex // guards the following fields, and those of relays that say so
 	relays  map[*relay]bool
 	byID    map[uint64]*relay
-	transit int64 // the sum of relay.held
+	transit int64     // the sum of relay.held
+	sweptAt time.Time // for stalled clients
 	// anonymous has the relays that require a token and have not presented one, oldest first.
 	anonymous  list.List
 	namespaces map[string]int // the number of the other relays that require a token
@@ -157,24 +163,36 @@ func (p *clientPort) drop(r *relay) {
 	}
 }
 
-// hold changes the bytes in transit of a client. While a limit is exceeded, it disconnects the client that has held the most
-// memory for the longest time, so that slow clients cannot keep others from being served.
+// hold changes the bytes in transit of a client. Above the port's share, it disconnects stalled clients. Above the limit
+// for bursts, it disconnects those that have held the most memory for the longest time, so that others are still served.
 func (p *clientPort) hold(r *relay, bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.relays[r] {
 		return
 	}
+	now := time.Now()
 	if r.held == 0 {
-		r.heldSince = time.Now()
+		r.heldSince = now
+	}
+	if r.held == 0 || bytes < 0 {
+		r.progressed = now
 	}
 	r.held, p.transit = r.held+bytes, p.transit+bytes
 	p.memory.Charge(bytes)
 	if r.held > maxPendingBytes {
 		p.evict(r, maxPendingBytes)
 	}
-	for p.transit > p.maxTransit {
-		p.evict(p.slowest(), p.maxTransit)
+	if p.transit > p.maxTransit && now.Sub(p.sweptAt) > sweepEvery {
+		p.sweptAt = now
+		for other := range p.relays {
+			if p.transit > p.maxTransit && other.held > pageBytes && now.Sub(other.progressed) > burstStall {
+				p.evict(other, p.maxTransit)
+			}
+		}
+	}
+	for p.transit > burstShares*p.maxTransit {
+		p.evict(p.slowest(), burstShares*p.maxTransit)
 	}
 }
 

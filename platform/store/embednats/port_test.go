@@ -153,7 +153,7 @@ func awaitClients(p *clientPort, most int) {
 func TestStalledClientsStayWithinTheLimitAndOthersAreServed(t *testing.T) {
 	for name, operations := range map[string]string{"subscribers": "", "uploads": "UNSUB 9\r\nPUB a 8000000\r\nx"} {
 		t.Run(name, func(t *testing.T) {
-			const stalled = 20
+			const stalled = 30
 			p := openTestPort(t, start(t, Options{Listen: "127.0.0.1:0"}), func(p *clientPort) { p.stall = time.Hour })
 			for range stalled {
 				dialRaw(t, p, operations)
@@ -167,10 +167,28 @@ func TestStalledClientsStayWithinTheLimitAndOthersAreServed(t *testing.T) {
 				}
 			}
 			awaitClients(p, stalled/2)
-			if used, limit := p.memory.Used(), p.maxTransit+(stalled+1)*clientBytes; used > limit {
+			if used, limit := p.memory.Used(), burstShares*p.maxTransit+(stalled+1)*clientBytes; used > limit {
 				t.Errorf("the port holds %d bytes, but the limit is %d", used, limit)
 			}
 		})
+	}
+}
+
+func TestAClientCanReceiveABurstAboveTheShareOfThePort(t *testing.T) {
+	s := start(t, Options{Listen: "127.0.0.1:0"})
+	p := openTestPort(t, s, func(*clientPort) {})
+	client, nc := dialRaw(t, p, ""), connect(t, s)
+	const messages, size = 80, 1 << 20
+	go func() {
+		for range messages {
+			nc.Publish("flood", make([]byte, size))
+		}
+	}()
+	for received := int64(0); received < messages*size; time.Sleep(time.Millisecond) { // slower than the publisher
+		n, err := io.CopyN(io.Discard, client, 128<<10)
+		if received += n; err != nil {
+			t.Fatalf("after %d bytes: %v", received, err)
+		}
 	}
 }
 

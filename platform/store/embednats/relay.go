@@ -46,11 +46,12 @@ type relay struct {
 	granted chan string
 
 	// The port's lock guards these fields.
-	id        uint64
-	anonymous *list.Element
-	namespace string
-	held      int64 // the bytes in transit
-	heldSince time.Time
+	id         uint64
+	anonymous  *list.Element
+	namespace  string
+	held       int64 // the bytes in transit
+	heldSince  time.Time
+	progressed time.Time // when held last decreased
 
 	wake   chan struct{}
 	mu     sync.Mutex // guards the following fields
