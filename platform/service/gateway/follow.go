@@ -118,7 +118,7 @@ func (g *Gateway) read(ctx context.Context, p *catalog.Pipeline, f *follower, t 
 	if g.followers[p.UID] == f {
 		delete(g.followers, p.UID)
 	}
-	f.stop()
+	defer f.stop()
 	if ctx.Err() == nil {
 		g.options.Log.Warn("cannot read the stored replies of a pipeline; calls that are waiting for a reply will time out", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
 	}
@@ -164,7 +164,7 @@ func answersOf(m topics.Message, give func(functions.CallID, functions.Reply)) e
 	if err != nil {
 		return fmt.Errorf("cannot decode the replies at sequence %d: %w", m.Sequence, err)
 	}
-	if !stored.Schema.Equal(functions.Message) {
+	if stored.Rows > 0 && !stored.Schema.Equal(functions.Message) { // a sink anchors its subject with an empty frame
 		return errors.New("the topic contains records that are not replies")
 	}
 	c := stored.Columns

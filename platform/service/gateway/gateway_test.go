@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/logbook"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
@@ -448,5 +449,30 @@ func TestTypesAreFoundWhereverTheyMove(t *testing.T) {
 	must(t, err)
 	if len(a.GetFunctions()) != 2 || a.GetFunctions()[0].GetType() != "com.example/cart" || a.GetFunctions()[0].GetPipeline() != "bank" || a.GetFunctions()[1].GetType() != "com.example/counter" {
 		t.Errorf("list: %v", a)
+	}
+}
+
+// Replies expire after an hour, and a restored backup has none. A sink then starts with an empty frame.
+func TestTheFirstCallIsAnsweredAfterAllRepliesAreGone(t *testing.T) {
+	w := newWorld(t)
+	w.apply("shop", catalog.DesiredRunning, "com.example/counter")
+	replies, _ := w.topics.Topic("", planner.RepliesTopic("shop"))
+	raw := frame.NewBuilder(schema.Raw())
+	anchor, err := frame.AppendStored(nil, frame.Stored{Schema: raw.Schema(), Columns: raw.Columns()}, frame.CodecNone)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.play("shop", func(m message) {
+		jetstream.StoreFrame(t.Context(), w.conn, replies, 0, anchor, "")
+		w.commit("shop", m.caller, m.value)
+	})
+	for i := range 3 {
+		a, err := w.open().Call(t.Context(), &weirv1.CallRequest{Message: to("a", fmt.Sprint(i)), TimeoutMs: 20_000})
+		if err != nil || string(a.GetValue()) != fmt.Sprint(i) {
+			t.Fatalf("call %d: %v, %v", i, a, err)
+		}
+		if _, err := w.conn.Request("$JS.API.STREAM.PURGE."+replies.Stream, nil, time.Minute); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
