@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+
+	"github.com/weirstream/weir/platform/base/problem"
 )
 
 // maxErrorBytes is how much RoundTrip keeps of the body of an unsuccessful response.
@@ -23,6 +25,9 @@ func (c *Client) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := conn.http.Transport.RoundTrip(request)
 	if err != nil {
 		c.limiter.release()
+		if hint, ok := problem.HintOf(err); ok { // from the allowlist
+			return nil, problem.Hint(&permanentError{conn.redact(err.Error()), err}, "%s", conn.redact(hint))
+		}
 		return nil, errors.New(conn.redact(err.Error()))
 	}
 	response.Body = limitedBody{response.Body, sync.OnceFunc(c.limiter.release)}

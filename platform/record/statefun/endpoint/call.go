@@ -41,7 +41,8 @@ func (e *Endpoint) Call(ctx context.Context, function, key string, request []byt
 			return v, ctx.Err()
 		}
 		failed.URL, failed.Attempts, failed.Took = target, a.Number, time.Since(a.Started)
-		if v.Retry = !failed.Final; failed.Final { // the server is available
+		failed.Final = failed.Final || Denied(failed.Cause)
+		if v.Retry = !failed.Final; failed.Final { // this is not an outage
 			e.failures.Store(0)
 		} else if e.failures.Add(1) > manyFailures {
 			v.MinBackoff = min(backoffAfterMany, e.call/backoffAfterManyOf)

@@ -7,6 +7,9 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/record/connector/allowlist"
 )
 
 // The two verdicts on a call; every *Error is one of them.
@@ -47,6 +50,10 @@ type Error struct {
 }
 
 func (e *Error) Error() string {
+	if Denied(e.Cause) { // the status and the quarantine store only the text
+		hint, _ := problem.HintOf(e.Cause)
+		return fmt.Sprintf("POST %s: %v; %s", e.URL, e.Cause, hint)
+	}
 	if e.Final {
 		return fmt.Sprintf("%v: POST %s: %v", ErrFinal, e.URL, e.Cause)
 	}
@@ -59,6 +66,11 @@ func (e *Error) Unwrap() []error {
 		return []error{ErrFinal, e.Cause}
 	}
 	return []error{ErrExhausted, e.Cause}
+}
+
+// Denied reports whether a call has failed because its namespace is not allowed to connect to the server.
+func Denied(err error) bool {
+	return errors.As(err, new(*allowlist.Refusal)) || errors.As(err, new(*allowlist.Denial))
 }
 
 // passing says whether a status may be another one next time.

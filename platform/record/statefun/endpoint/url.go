@@ -86,6 +86,13 @@ func splitSocket(path string) (socket, rest string, err error) {
 	return path, "", nil
 }
 
+// HostPerFunction reports whether the name of a function selects the server.
+func (e *Endpoint) HostPerFunction() bool {
+	a, errA := url.Parse(e.url.target("1"))
+	b, errB := url.Parse(e.url.target("2"))
+	return errA == nil && errB == nil && a.Host != b.Host
+}
+
 // target is the URL for a function. What a name has that means something in a URL
 // is escaped, wherever in it the name stands.
 func (t template) target(function string) string {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/record/functions"
+	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 	"github.com/weirstream/weir/platform/record/statefun/wire"
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -133,6 +134,8 @@ func (o *Operator) finish(r result) error {
 	switch {
 	case errors.Is(r.err, context.Canceled):
 		return nil // given up with the task
+	case a.place.endpoint != nil && endpoint.Denied(r.err) && !a.place.endpoint.HostPerFunction(): // otherwise, one message could fail the pipeline
+		return fmt.Errorf("call %s: %w", a.Address, r.err)
 	case r.err != nil:
 		return o.quarantine(a, r.err)
 	}

@@ -30,6 +30,7 @@ import (
 type rig struct {
 	t     *testing.T
 	clock time.Time
+	deps  udf.Deps
 	meter operator.Meter
 	rows  [3][]operatortest.Row
 	trace trace.Context   // of the messages that send delivers
@@ -86,7 +87,7 @@ func (r *rig) open(c Config) {
 		r.t.Fatal(err)
 	}
 	r.wake, r.meter = make(chan struct{}, 1), operator.Meter{}
-	r.op = New(udf.Deps{})
+	r.op = New(r.deps)
 	if err := r.op.Open(&operator.Context{
 		Config: config, Inputs: []*schema.Schema{functions.Message}, Outputs: []*schema.Schema{functions.Sent, functions.Egress},
 		State: r.backend, Restored: r.items, Output: r, Log: slog.New(slog.DiscardHandler), Clock: func() int64 { return r.clock.UnixMicro() },
@@ -137,6 +138,12 @@ func (r *rig) restart(c Config) {
 // send delivers a message and waits for the resulting calls.
 func (r *rig) send(typ, id string) {
 	r.t.Helper()
+	r.deliver(typ, id)
+	r.settle()
+}
+
+func (r *rig) deliver(typ, id string) {
+	r.t.Helper()
 	b := batch.NewBuilder(functions.Message)
 	b.Column(functions.MessageType).AppendString(typ)
 	b.Column(functions.MessageID).AppendString(id)
@@ -150,11 +157,18 @@ func (r *rig) send(typ, id string) {
 	if err := r.op.Process(0, messages); err != nil {
 		r.t.Fatal(err)
 	}
-	r.settle()
 }
 
 // settle waits until no call is in flight.
 func (r *rig) settle() {
+	r.t.Helper()
+	if err := r.await(); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// await is like settle, but returns the error that fails the task.
+func (r *rig) await() error {
 	r.t.Helper()
 	for r.op.Status().Pending > r.op.gate.Len() {
 		select {
@@ -163,12 +177,13 @@ func (r *rig) settle() {
 			r.t.Fatal("a call does not end")
 		}
 		if err := r.op.Woken(); err != nil {
-			r.t.Fatal(err)
+			return err
 		}
 	}
 	r.op.meter()
 	served.Lock()
 	defer served.Unlock()
+	return nil
 }
 
 // pass advances the clock, one timer at a time.
