@@ -96,6 +96,8 @@ func (c *confinement) checkConsumer(payload []byte) {
 	var request server.CreateConsumerRequest
 	if err := json.Unmarshal(payload[c.headers:], &request); err != nil {
 		c.reject("an invalid consumer configuration")
+	} else if request.Config.Direct || request.Config.Sourcing { // NATS exempts these from the limit of consumers per stream
+		c.reject("a consumer with direct or sourcing, which are reserved for NATS servers")
 	} else if to := request.Config.DeliverSubject; to != "" && !strings.HasPrefix(to, c.inbox) {
 		c.reject("Delivery to %.200q; use a subject that starts with %s", to, c.inbox)
 	}

@@ -35,6 +35,8 @@ var confinedInputs = map[string]bool{
 	"PUB own\r_INBOX.me.1 0\r\n\r\n":                                                            false,
 	consumerRequest("CREATE.S", `{"config":{"deliver_subject":"other"}}`):                       false,
 	consumerRequest("DURABLE.CREATE.S.c", `{"Config":{"DELIVER_subject":"o"}}`):                 false,
+	consumerRequest("CREATE.S", `{"config":{"direct":true}}`):                                   false,
+	consumerRequest("CREATE.S.c", `{"config":{"sourcing":true}}`):                               false,
 	consumerRequest("CREATE.S.c", `{} {"config":{"deliver_subject":"other"}}`):                  false,
 	consumerRequest("CREATE.S.c", strings.Repeat(" ", maxInspectedBytes)+`{}`):                  false,
 	"HPUB $JS.API.CONSUMER.CREATE.S 2 36\r\n{}" + `{"config":{"deliver_subject":"o"}}` + "\r\n": false,
