@@ -20,7 +20,7 @@ import (
 func (s *process) topicOptions() topics.Options {
 	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Sync: s.syncNATS, CheckOwner: s.verifyOwner, Owner: s.streamOwner, Log: s.log(), Clock: s.options.Clock}
 	o.SyncDelay, o.DeleteObject = s.natsSyncDelay(), s.blobs.Delete
-	o.AlwaysReplicate = s.options.clustersNATS()
+	o.AlwaysReplicate, o.NATSTokens = s.options.clustersNATS(), s.options.natsRequiresTokens()
 	if s.singleNATS() { // in a cluster, the other replicas can still store records
 		o.DiskFull = s.diskFull()
 	}

@@ -53,7 +53,7 @@ func TestANATSTokenCannotWriteToAnotherNamespace(t *testing.T) {
 	admin := []string{"Authorization", auth.Bearer(strings.TrimSpace(string(first)))}
 	for _, r := range [][2]string{
 		{"SystemService/CreateNamespace", `{"name":"team"}`},
-		{"TopicService/CreateTopic", `{"namespace":"team","name":"own","partitions":1}`},
+		{"TopicService/CreateTopic", `{"namespace":"team","name":"own","partitions":1,"layout":"LAYOUT_RECORDS"}`},
 		{"TopicService/CreateTopic", `{"name":"pay","partitions":1}`},
 	} {
 		if status, text := api.send(s, "POST /weir.v1."+r[0], r[1], admin...); status != 200 {
@@ -65,6 +65,10 @@ func TestANATSTokenCannotWriteToAnotherNamespace(t *testing.T) {
 	pay, _ := s.topics.Topic("default", "pay")
 	ownSubject, paySubject, stream := own.PublicSubject("0"), pay.PublicSubject("0"), own.Shards()[0].Stream
 	inbox := "_INBOX." + strings.Split(token, "_")[1]
+	_, info := api.send(s, "POST /weir.v1.TopicService/GetTopic", `{"namespace":"team","name":"own"}`, "Authorization", auth.Bearer(token))
+	if strings.Count(info, "--inbox-prefix "+inbox) != 2 {
+		t.Errorf("the commands to publish and to consume lack the inbox prefix: %s", info)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for name, attempt := range map[string]func(*nats.Conn) error{

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/store/jsdomain"
@@ -46,6 +47,8 @@ type Options struct {
 	Conn *nats.Conn
 	// NATSURL is where plain NATS clients connect, without a login; empty: nowhere.
 	NATSURL string
+	// NATSTokens is set if the clients at NATSURL log in with Weir tokens.
+	NATSTokens bool
 	// AlwaysReplicate prevents the fallback to one replica while too few NATS servers are available.
 	AlwaysReplicate bool
 	// Trouble says why streams refuse messages; empty, or nil: they do not.
@@ -206,7 +209,13 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetTopicRequest) (*weirv1.G
 	if s.options.NATSURL != "" {
 		out.PublishExample = topic.PublishExample(s.options.NATSURL)
 		out.ConsumeExamples = topic.ConsumeExamples(s.options.NATSURL, jsdomain.Of(s.options.Conn))
-		if s.options.Conn.AuthRequired() {
+		if caller := auth.From(ctx); s.options.NATSTokens && caller.ID != auth.Loopback {
+			login := ` --token "$WEIR_TOKEN" --inbox-prefix _INBOX.` + caller.ID
+			out.PublishExample += login
+			for i := range out.ConsumeExamples {
+				out.ConsumeExamples[i] += login
+			}
+		} else if !s.options.NATSTokens && s.options.Conn.AuthRequired() {
 			out.PublishExample += "  # add your credentials: --creds FILE, or --user and --password"
 		}
 	}
