@@ -265,7 +265,8 @@ func (n *Node) Ready(ctx context.Context) error {
 	defer late.Stop()
 	for {
 		if n.Leads() {
-			if err := n.Barrier(ctx); !errors.Is(err, ErrNotLeader) {
+			// The node can lose its leadership during the barrier, and then waits for the next leader.
+			if err := n.Barrier(ctx); !errors.Is(err, ErrNotLeader) && (!errors.Is(err, ErrUnknownOutcome) || ctx.Err() != nil) {
 				return err
 			}
 		} else if id, _ := n.Leader(); id != "" {
