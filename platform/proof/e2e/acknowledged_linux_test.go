@@ -55,7 +55,8 @@ type acknowledgedRun struct {
 
 	nextID  atomic.Int64
 	mu      sync.Mutex
-	records map[int64]bool   // in the topic events
+	records map[int64]bool   // in the topic events; true once they have survived a cut
+	readTo  uint64           // the sequence of the last of those
 	counts  map[string]int64 // by the ID of a function
 }
 
@@ -111,6 +112,8 @@ func TestPowerCutsLoseNoAcknowledgement(t *testing.T) {
 		r.start()
 		r.verify(fmt.Sprintf("cut %d, after a write through %s", cut, ways[0].name))
 	}
+	r.readTo = 0
+	r.verify("at the end")
 	t.Logf("%d cuts; %d writes, of which %d were acknowledged records", *powerCuts, r.nextID.Load(), len(r.records))
 }
 
@@ -201,25 +204,33 @@ func (r *acknowledgedRun) writeUntilCut(ways []writeWay, least time.Duration) {
 	}
 }
 
+// verify checks the writes since the last call, or all records if readTo is 0.
 func (r *acknowledgedRun) verify(when string) {
 	var missing map[int64]bool
+	from := r.readTo
 	r.must(retryFor(r.Context(), patience, func(ctx context.Context) error {
-		stream, err := r.client.Topics.Read(ctx, connect.NewRequest(&weirv1.ReadRequest{Topic: "events", From: &weirv1.ReadRequest_Start{Start: true}, UntilEnd: true}))
+		stream, err := r.client.Topics.Read(ctx, connect.NewRequest(&weirv1.ReadRequest{Topic: "events", From: &weirv1.ReadRequest_Sequence{Sequence: max(from, 1)}, UntilEnd: true}))
 		if err != nil {
 			return err
 		}
 		defer stream.Close()
-		for missing = maps.Clone(r.records); stream.Receive(); {
+		missing = maps.Clone(r.records)
+		maps.DeleteFunc(missing, func(_ int64, survived bool) bool { return survived && from > 0 })
+		for stream.Receive() {
 			for _, record := range stream.Msg().Records {
 				var e powerCutEvent
 				r.must(json.Unmarshal(record.Value, &e))
 				delete(missing, e.ID)
+				r.readTo = max(r.readTo, record.GetSequence())
 			}
 		}
 		return stream.Err()
 	}))
 	if len(missing) > 0 {
 		r.Fatalf("%s: acknowledged records are lost: %v", when, slices.Sorted(maps.Keys(missing)))
+	}
+	for id := range r.records {
+		r.records[id] = true
 	}
 	for id, want := range r.counts { // a call is processed after all earlier messages
 		r.must(retryFor(r.Context(), patience, func(ctx context.Context) error {
@@ -280,7 +291,7 @@ func (r *acknowledgedRun) noteRecord(id int64, err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil {
-		r.records[id] = true
+		r.records[id] = false
 	}
 	return err
 }
