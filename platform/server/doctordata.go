@@ -51,6 +51,8 @@ func (s *process) checkStreams(full bool) rpc.Check {
 			case d.Behind:
 				found = append(found, rpc.Finding{Severity: rpc.Warning, Text: fmt.Sprintf("stream %s on server %s: %s", d.Stream, d.Server, d.Cause),
 					Hint: "keep the other servers running until this warning ends; if it persists, check that server's log"})
+			case d.Consumer:
+				found.add("restart the server; if that does not help, restore the consumer's directory, or remove it and create the consumer again", "stream %s: %s", d.Stream, d.Cause)
 			case d.Stream == "":
 				found.add("check the disk and the log of that server", "server %s: %s", d.Server, d.Cause)
 			case d.Server == "":

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/weirstream/weir/platform/store/embednats/blockfile"
+	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 )
 
 // folder caches the entries of a directory.
@@ -116,6 +117,7 @@ func (s *syncer) enter(in *folder) {
 	}
 	for path, one := range s.streams {
 		if filepath.Dir(path) == in.path && !there[path] {
+			s.removed(storecheck.Store(path), nil)
 			s.blocks.close(one)
 			delete(s.streams, path)
 			delete(s.busy, one)
@@ -140,10 +142,24 @@ func (s *syncer) unsyncedOf(paths []string, one *stream) []string {
 			}
 		}
 	}
-	if s.read(&one.blocks) || one.renamed && one.watched {
+	if names := one.blocks.names; s.read(&one.blocks) || one.renamed && one.watched {
+		s.reportRemoved(one, names)
 		paths = s.newBlocks(paths, one)
 	}
 	return s.newMessages(paths, one)
+}
+
+// reportRemoved passes on the blocks that are no longer listed, before the round acknowledges any message in them.
+func (s *syncer) reportRemoved(one *stream, before []string) {
+	numbers := []uint64{} // even without any, JetStream can have replaced a removed block
+	for _, name := range before {
+		if n, ok := blockfile.Number(name); ok {
+			if _, listed := slices.BinarySearch(one.blocks.names, name); !listed {
+				numbers = append(numbers, n)
+			}
+		}
+	}
+	s.removed(storecheck.Store(one.path), numbers)
 }
 
 // newMessages adds a stream's newest block if it has changed, unless the journal accepts the change.

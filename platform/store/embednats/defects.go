@@ -7,6 +7,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 	"github.com/weirstream/weir/platform/store/embednats/verification"
 )
 
@@ -16,6 +20,8 @@ type Defect struct {
 	Server, Stream, Cause string
 	// Behind means that the replica is not damaged, but missing or not up to date.
 	Behind bool
+	// Consumer means that only a consumer of the stream is unusable.
+	Consumer bool
 }
 
 // Defects returns what the servers have found so far, and the number of stream copies. With full, they first read all streams.
@@ -45,10 +51,35 @@ func (s *Server) Defects(ctx context.Context, full bool) (defects []Defect, copi
 		}
 	}
 	defects = append(defects, laggingReplicas(reports)...)
+	if suspects := s.guard.unopenedConsumers(); suspects != nil && backoff.Sleep(ctx, confirmAfter) { // one may be being deleted
+		defects = append(defects, slices.DeleteFunc(s.guard.unopenedConsumers(), func(d Defect) bool { return !slices.Contains(suspects, d) })...)
+	}
 	if full && silent != nil {
 		return defects, copies, fmt.Errorf("cannot check all replicas: %w", silent)
 	}
 	return defects, copies, nil
+}
+
+// unopenedConsumers returns the consumers of a single server that have a stored position, but that JetStream has skipped.
+func (g *storeGuard) unopenedConsumers() (defects []Defect) {
+	if g.options.Cluster != nil || !g.running() {
+		return nil
+	}
+	detail, err := g.server.JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Consumer: true})
+	if err != nil { // JetStream is disabled, which Trouble explains
+		return nil
+	}
+	for _, one := range detail.Streams {
+		store := storecheck.Stream(g.dir, one.Name)
+		for _, name := range store.StartedConsumers() {
+			open := slices.ContainsFunc(one.Consumer, func(c *server.ConsumerInfo) bool { return c.Name == name })
+			if !open && g.streamStore(one.Name) != nil {
+				cause := fmt.Sprintf("consumer %s was not opened from %s; a file may be missing or corrupt", name, store.ConsumerDir(name))
+				defects = append(defects, Defect{Stream: one.Name, Cause: cause, Consumer: true})
+			}
+		}
+	}
+	return defects
 }
 
 // laggingReplicas returns the first replica of each server that cannot take over yet.

@@ -166,7 +166,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	}
 	if o.Cluster == nil {
 		syncing, stop := context.WithCancel(context.Background())
-		out.stopSyncer, out.syncer = stop, startSyncer(syncing, opts.StoreDir, cmp.Or(o.SyncInterval, DefaultSyncInterval), o.UseJournal, out.guard.isOffline, log.unsynced)
+		out.stopSyncer, out.syncer = stop, startSyncer(syncing, opts.StoreDir, cmp.Or(o.SyncInterval, DefaultSyncInterval), o.UseJournal, out.guard, log.unsynced)
 	}
 	watching, stop := context.WithCancel(context.Background())
 	out.stop = stop
@@ -304,6 +304,8 @@ func (s *Server) Close() {
 	if s.stop != nil {
 		s.stop()
 		s.background.Wait()
+		s.guard.checkAllBlocks()
+		s.guard.known() // only a running JetStream shows which damaged streams have been deleted
 	}
 	s.server.Shutdown()
 	s.server.WaitForShutdown()

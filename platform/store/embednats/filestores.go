@@ -42,6 +42,25 @@ func streamStores(account *server.Account) ([]server.StreamStore, error) {
 	return stores, err
 }
 
+// lookupStream returns a stream, which can be offline, or nil. enabled is false if JetStream was not running during the whole call.
+func lookupStream(account *server.Account, name string) (stream any, enabled bool) {
+	jetStream := func() (js reflect.Value) {
+		_ = readLocked(reflect.ValueOf(account), "js", reflect.Pointer, func(p reflect.Value) { js = p.Elem() }) // adaptBlockSizes reports another layout
+		return js
+	}
+	before := jetStream()
+	if !before.IsValid() {
+		return nil, false
+	}
+	err := readLocked(before.Addr(), "streams", reflect.Map, func(byName reflect.Value) {
+		if value := byName.MapIndex(reflect.ValueOf(name)); value.IsValid() {
+			stream = value.Interface()
+		}
+	})
+	after := jetStream()
+	return stream, err == nil && after.IsValid() && after.Addr().Equal(before.Addr())
+}
+
 // asFileStore requires a store of the type server.FileStorage.
 func asFileStore(store server.StreamStore) (f fileStore, err error) {
 	if f.mu, err = fieldAddress[sync.RWMutex](reflect.ValueOf(store), "mu"); err == nil {

@@ -99,6 +99,7 @@ func (r *recovery) run(ctx context.Context) {
 			r.set("a stream is damaged")
 			last = time.Time{}
 		case <-watch.C:
+			r.guard.known() // records the deletion of a damaged stream
 			switch {
 			case !r.server.JetStreamEnabled():
 				r.set("JetStream disabled itself")
@@ -150,6 +151,8 @@ func (r *recovery) again(ctx context.Context) error {
 		return err
 	}
 	defer done()
+	r.guard.checkAllBlocks()
+	r.guard.known()
 	if err := r.server.ShutdownJetStream(); err != nil {
 		return fmt.Errorf("stop JetStream: %w", err)
 	}

@@ -31,13 +31,16 @@ func Repair(dataDir string, dryRun bool) (repaired []Repaired, err error) {
 	if err != nil {
 		return nil, err
 	}
+	for store, damage := range damaged { // each write of the inventory breaks its seal
+		inventory.Keep(store, damage)
+	}
 	for _, store := range slices.Sorted(maps.Keys(damaged)) {
 		if config, _ := store.Config(); g.options.Cluster != nil && (!store.IsStream() || config.Replicas != 1) {
 			continue
 		}
 		r := Repaired{Stream: store.Name(), Cause: damaged[store].Cause}
 		if !dryRun {
-			if r.Missing, err = store.Salvage(); err == nil {
+			if r.Missing, err = salvage(store, damaged[store], inventory[r.Stream]); err == nil {
 				delete(inventory, r.Stream)
 				err = inventory.Write(dataDir)
 			}
@@ -48,4 +51,22 @@ func Repair(dataDir string, dryRun bool) (repaired []Repaired, err error) {
 		repaired = append(repaired, r)
 	}
 	return repaired, nil
+}
+
+func salvage(store storecheck.Store, damage *storecheck.Damage, listing *storecheck.Listing) (missing []storecheck.Range, err error) {
+	if damage.Consumers != nil {
+		for _, name := range damage.Consumers {
+			err = errors.Join(err, store.RetireConsumer(name))
+		}
+		return nil, err
+	}
+	if !store.Exists() {
+		if err := store.Recreate(damage); err != nil {
+			return nil, err
+		}
+	}
+	if listing == nil {
+		return store.Salvage(0)
+	}
+	return store.Salvage(listing.Last)
 }

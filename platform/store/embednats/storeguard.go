@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -52,6 +51,8 @@ type storeGuard struct {
 	offline   map[storecheck.Store]bool
 	inventory storecheck.Inventory // of the offline streams
 	lost      map[string][]uint64  // see storecheck.Open; nil while JetStream starts
+	// firstBlocks has the oldest block of each stream at the last start.
+	firstBlocks map[server.StreamStore]uint32
 }
 
 func newStoreGuard(s *server.Server, dir string, o Options, log *logger) *storeGuard {
@@ -97,12 +98,13 @@ func (g *storeGuard) openOnce(ctx context.Context, unopened damages, start func(
 	offline, kept := map[storecheck.Store]bool{}, storecheck.Inventory{}
 	for store, damage := range damaged {
 		g.log.log.Error("a stream is damaged, and stays offline; restore the file and restart the server, or run weir store repair", "stream", store.Name(), "error", damage)
+		if listing := inventory.Keep(store, damage); listing != nil {
+			kept[store.Name()] = listing
+		}
 		if err := storecheck.Replace(g.dir, store, damage.Cause); err != nil {
 			return fmt.Errorf("stream %s: %w; cannot take the stream offline: %w", store.Name(), damage, err)
 		}
-		if offline[store] = true; inventory[store.Name()] != nil {
-			kept[store.Name()] = inventory[store.Name()]
-		}
+		offline[store] = true
 	}
 	if err := kept.Write(g.dir); err != nil {
 		return err
@@ -132,6 +134,9 @@ func (g *storeGuard) check(inventory storecheck.Inventory) (damages, error) {
 	}
 	err = group.Wait()
 	damaged := damages{}
+	if g.options.Cluster == nil {
+		damaged = inventory.Missing(g.dir)
+	}
 	for i, damage := range found {
 		if damage != nil {
 			damaged[stores[i]] = damage
@@ -158,7 +163,10 @@ func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.List
 	}
 	closed.Unsynced = singleUnsynced
 	streamindex.Restore(string(store), g.log.log)
-	return closed.CheckRecords()
+	if err := closed.CheckRecords(); err != nil {
+		return err
+	}
+	return closed.CheckConsumers()
 }
 
 // findUnopened adds the streams that a single server has skipped, although they have a configuration.
@@ -185,11 +193,15 @@ func (g *storeGuard) findUnopened(unopened damages) error {
 }
 
 func (g *storeGuard) noteOpened() error {
-	lost := map[string][]uint64{}
+	lost, firstBlocks := map[string][]uint64{}, map[server.StreamStore]uint32{}
 	stores, err := storecheck.List(g.dir)
 	for _, store := range stores {
 		rebuilt, _ := g.rebuilt.LoadAndDelete(store)
-		if state := g.streamStore(store.Name()); state != nil && rebuilt == true {
+		state := g.streamStore(store.Name())
+		if state == nil {
+			continue
+		}
+		if firstBlocks[state] = firstBlock(state); rebuilt == true || hasLostData(state) {
 			if l := state.State().Lost; l != nil {
 				lost[store.Name()] = slices.Sorted(slices.Values(l.Msgs))
 			}
@@ -197,21 +209,13 @@ func (g *storeGuard) noteOpened() error {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.opened, g.lost = true, lost
+	g.opened, g.lost, g.firstBlocks = true, lost, firstBlocks
 	return err
 }
 
 // streamStore returns nil unless a stream is open. NATS has no API for the state of a replica that is not the leader.
 func (g *storeGuard) streamStore(name string) server.StreamStore {
-	var account reflect.Value
-	var stream any
-	if readLocked(reflect.ValueOf(g.server.GlobalAccount()), "js", reflect.Pointer, func(js reflect.Value) { account = js.Elem() }) == nil && account.IsValid() {
-		_ = readLocked(account.Addr(), "streams", reflect.Map, func(byName reflect.Value) { // adaptBlockSizes reports another layout
-			if value := byName.MapIndex(reflect.ValueOf(name)); value.IsValid() {
-				stream = value.Interface()
-			}
-		})
-	}
+	stream, _ := lookupStream(g.server.GlobalAccount(), name)
 	if s, ok := stream.(interface{ Store() server.StreamStore }); ok {
 		return s.Store()
 	}
@@ -222,11 +226,15 @@ func (g *storeGuard) streamStore(name string) server.StreamStore {
 func (g *storeGuard) report(store storecheck.Store, damage *storecheck.Damage) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.damaged[store] != nil || g.lost == nil {
+	switch known := g.damaged[store]; {
+	case g.lost == nil || known != nil && damage.Last == 0:
 		return
+	case known != nil: // the stream has lost more files, or has advanced
+		damage.Missing, damage.Removed = known.Missing, append(damage.Removed, known.Removed...)
+	default:
+		g.log.log.Error("a stream is damaged", "stream", store.Name(), "error", damage)
 	}
-	g.log.log.Error("a stream is damaged", "stream", store.Name(), "error", damage)
-	if err := store.Note(damage); err != nil {
+	if err := g.record(store, damage); err != nil {
 		g.log.log.Error("cannot record the damage of a stream", "stream", store.Name(), "error", err)
 	}
 	g.damaged[store] = damage
@@ -234,6 +242,15 @@ func (g *storeGuard) report(store storecheck.Store, damage *storecheck.Damage) {
 	case g.found <- struct{}{}:
 	default:
 	}
+}
+
+// record stores the damage for the next start of JetStream. The caller holds g.mu.
+func (g *storeGuard) record(store storecheck.Store, damage *storecheck.Damage) error {
+	if store.Exists() || g.options.Cluster != nil {
+		return store.Note(damage)
+	}
+	g.inventory[store.Name()] = &storecheck.Listing{Missing: true, Last: damage.Last}
+	return g.inventory.Write(g.dir)
 }
 
 // isOffline reports whether a file or a directory belongs to an offline stream.
@@ -256,13 +273,29 @@ func (g *storeGuard) known() damages {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for store := range g.damaged {
-		if g.lost != nil && !store.Exists() || g.offline[store] && g.lost != nil && g.streamStore(store.Name()) != nil {
-			delete(g.damaged, store)
-			delete(g.offline, store)
-			delete(g.inventory, store.Name())
+		if g.lost == nil || !g.isDeleted(store) {
+			continue
+		}
+		delete(g.damaged, store)
+		delete(g.offline, store)
+		delete(g.inventory, store.Name())
+		if err := g.inventory.Write(g.dir); err != nil {
+			g.log.log.Warn("cannot record the deletion of a damaged stream", "stream", store.Name(), "error", err)
 		}
 	}
 	return maps.Clone(g.damaged)
+}
+
+// isDeleted reports whether a damaged stream has been deleted, and possibly created again. The caller holds g.mu.
+func (g *storeGuard) isDeleted(store storecheck.Store) bool {
+	if g.offline[store] && g.streamStore(store.Name()) != nil {
+		return true
+	}
+	if listing := g.inventory[store.Name()]; listing != nil && listing.Missing {
+		stream, enabled := lookupStream(g.server.GlobalAccount(), store.Name())
+		return enabled && stream == nil
+	}
+	return !store.Exists()
 }
 
 // writeInventory records the files of the stores that JetStream has closed. synced means that all of them are on the disk.
@@ -283,10 +316,22 @@ func (g *storeGuard) writeInventory(synced bool) error {
 	if err := g.inventory.Add(stores, since, sync); err != nil {
 		return err
 	}
-	return g.inventory.Write(g.dir)
+	if g.options.Cluster != nil { // the other servers have the consumers and the names of the streams
+		return g.inventory.Write(g.dir)
+	}
+	for _, store := range stores {
+		if err := g.inventory[store.Name()].AddConsumers(store, since, syncFile); err != nil {
+			return err
+		}
+	}
+	if err := g.inventory.Write(g.dir); err != nil {
+		return err
+	}
+	return storecheck.Seal(g.dir)
 }
 
-// HasFiles reports whether a stream has a directory with records, whether or not JetStream has opened it.
+// HasFiles reports whether a stream is offline or has a directory with records, whether or not JetStream has opened it.
 func (s *Server) HasFiles(stream string) bool {
-	return storecheck.Stream(s.guard.dir, stream).HasRecords()
+	store := storecheck.Stream(s.guard.dir, stream)
+	return store.HasRecords() || s.guard.isOffline(string(store))
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 )
 
 // Limits of syncing.
@@ -58,10 +59,11 @@ type syncer struct {
 	told      time.Time          // when it was said last that the disk does not sync
 	failed    func(error)
 	sync      func(path string) error
-	offline   func(path string) bool // reports whether JetStream has closed the file's stream because of damage
-	done      chan struct{}          // closed when the last round is over
-	wanted    chan struct{}          // somebody waits for a round
-	urgent    chan struct{}          // a client waits for an acknowledgement
+	offline   func(path string) bool           // reports whether JetStream has closed the file's stream because of damage
+	removed   func(storecheck.Store, []uint64) // receives the blocks that have disappeared, or nil for the whole stream
+	done      chan struct{}                    // closed when the last round is over
+	wanted    chan struct{}                    // somebody waits for a round
+	urgent    chan struct{}                    // a client waits for an acknowledgement
 	exposed   exposure
 	journal   streamJournal
 	blocks    openBlocks
@@ -79,9 +81,9 @@ type syncer struct {
 
 // startSyncer syncs until ctx ends, and then once more. What is written is on the disk
 // after the interval, or after twice what a sync takes if that is longer.
-func startSyncer(ctx context.Context, storeDir string, interval time.Duration, useJournal func() bool, offline func(string) bool, failed func(error)) *syncer {
+func startSyncer(ctx context.Context, storeDir string, interval time.Duration, useJournal func() bool, guard *storeGuard, failed func(error)) *syncer {
 	s := newSyncer(storeDir, failed)
-	s.journal.enabled, s.offline = useJournal, offline
+	s.journal.enabled, s.offline, s.removed = useJournal, guard.isOffline, guard.checkBlocks
 	go s.run(ctx, interval)
 	return s
 }
@@ -90,7 +92,7 @@ func newSyncer(storeDir string, failed func(error)) *syncer {
 	return &syncer{
 		accounts: folder{path: filepath.Join(storeDir, "jetstream")}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
 		again: []string{storeDir, filepath.Dir(storeDir)}, since: time.Now().Add(-settled), failed: failed, sync: syncFile, done: make(chan struct{}), wanted: make(chan struct{}, 1),
-		urgent: make(chan struct{}, 1), offline: func(string) bool { return false },
+		urgent: make(chan struct{}, 1), offline: func(string) bool { return false }, removed: func(storecheck.Store, []uint64) {},
 		broken: make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile}, blocks: newOpenBlocks(), filled: map[string]bool{},
 	}
 }

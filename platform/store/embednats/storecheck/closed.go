@@ -44,7 +44,7 @@ func (c *Closed) CheckFiles() error {
 		return err
 	}
 	if c.Listing.appliesTo(index, blocks) {
-		return classify(s.compare(c.Listing))
+		return classify(s.compare(c.Listing.Files))
 	}
 	if c.Listing = nil; len(index.Blocks) == 0 || !s.IsStream() {
 		return nil
@@ -121,7 +121,8 @@ func (c *Closed) CheckRecords() error {
 		return err
 	}
 	if noted != nil {
-		if noted.Missing.From > 0 && noted.Missing.without(runs) != nil {
+		lacks := func(n uint64) bool { return Range{n, n}.without(runs) != nil }
+		if noted.Missing.From > 0 && noted.Missing.without(runs) != nil || slices.ContainsFunc(noted.Removed, lacks) {
 			return noted
 		}
 		if err := remove(s.path(noteFile)); err != nil { // the files have been restored

@@ -36,6 +36,15 @@ type Listing struct {
 	// Index is the checksum of NATS's index.
 	Index [blockfile.ChecksumBytes]byte `json:"index"`
 	Files map[string]*listedFile        `json:"files"`
+	// Last is the last sequence.
+	Last uint64 `json:"last,omitempty"`
+	// Consumers has the files of the durable consumers, by consumer.
+	Consumers map[string]map[string]*listedFile `json:"consumers,omitempty"`
+	// Missing means that the stream's directory has been found missing.
+	Missing bool `json:"missing,omitempty"`
+	// DamagedConsumers means that a consumer has been found damaged. Like Missing, it outlasts the seal.
+	DamagedConsumers bool `json:"damaged_consumers,omitempty"`
+	sealed           bool // see Seal
 }
 
 type listedFile struct {
@@ -47,12 +56,37 @@ type listedFile struct {
 // LoadInventory returns an empty inventory if the file is missing or damaged.
 func LoadInventory(dataDir string) Inventory {
 	inventory := Inventory{}
-	b, _ := os.ReadFile(filepath.Join(dataDir, inventoryFile)) // handled like an empty file
-	end := len(b) - crc32.Size
-	if end < 0 || crc32.ChecksumIEEE(b[:end]) != binary.LittleEndian.Uint32(b[end:]) || json.Unmarshal(b[:end], &inventory) != nil {
+	text, checksum := readInventory(dataDir)
+	if json.Unmarshal(text, &inventory) != nil {
 		return Inventory{}
 	}
+	sealed := isSealed(dataDir, checksum)
+	for _, l := range inventory {
+		l.sealed = sealed
+	}
 	return inventory
+}
+
+// readInventory returns nil if the file is missing or damaged.
+func readInventory(dataDir string) (text, checksum []byte) {
+	b, _ := os.ReadFile(filepath.Join(dataDir, inventoryFile)) // handled like an empty file
+	end := len(b) - crc32.Size
+	if end < 0 || crc32.ChecksumIEEE(b[:end]) != binary.LittleEndian.Uint32(b[end:]) {
+		return nil, nil
+	}
+	return b[:end], b[end:]
+}
+
+// Keep returns the listing of a stream that stays offline, or nil.
+func (inventory Inventory) Keep(s Store, d *Damage) *Listing {
+	l := inventory[s.Name()]
+	if l != nil {
+		l.Missing, l.DamagedConsumers = !s.Exists(), d.Consumers != nil
+		if !l.sealed && !l.Missing && !l.DamagedConsumers {
+			l.Consumers = nil // the next seal must not cover outdated entries
+		}
+	}
+	return l
 }
 
 // Write durably replaces the inventory in a data directory. A store's listing must be removed before the store changes.
@@ -83,7 +117,7 @@ func (inventory Inventory) Add(stores []Store, synced time.Time, sync func(path 
 	var all []*listedFile
 	for _, s := range stores {
 		index, _ := streamindex.LoadIndex(string(s))
-		listing := &Listing{Index: index.Checksum, Files: map[string]*listedFile{}}
+		listing := &Listing{Index: index.Checksum, Last: index.Last, Files: map[string]*listedFile{}}
 		err := s.walk(func(name string, entry fs.DirEntry) error {
 			info, err := entry.Info()
 			if err != nil || !entry.IsDir() && !isListed(name) {
@@ -140,9 +174,9 @@ func (l *Listing) appliesTo(index streamindex.Stored, blocks []uint64) bool {
 	return l != nil && (index.Checksum == l.Index || blocks == nil)
 }
 
-func (s Store) compare(l *Listing) error {
-	for _, name := range slices.Sorted(maps.Keys(l.Files)) {
-		path, want := s.path(name), l.Files[name]
+func (s Store) compare(files map[string]*listedFile) error {
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		path, want := s.path(name), files[name]
 		info, err := os.Stat(path)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -16,7 +17,7 @@ import (
 // leaves the files alone, rejects all requests but a deletion, and names the level in its errors. While NATS starts, a damaged
 // stream is therefore replaced with a placeholder whose required level is the description of the damage.
 
-// asideDir contains the damaged streams while NATS starts.
+// asideDir contains the damaged streams while NATS starts. An empty file represents a missing directory.
 const asideDir = "damaged-streams"
 
 // Replace moves a stream aside, and puts a placeholder in its place until PutBack.
@@ -25,7 +26,11 @@ func Replace(dataDir string, s Store, cause string) error {
 	if err := durable.MkdirAll(aside, 0o700); err != nil {
 		return err
 	}
-	if err := move(string(s), filepath.Join(aside, s.Name())); err != nil {
+	if s.Exists() {
+		if err := move(string(s), filepath.Join(aside, s.Name())); err != nil {
+			return err
+		}
+	} else if err := durable.Create(filepath.Join(aside, s.Name()), strings.NewReader(""), 0o600); err != nil {
 		return err
 	}
 	text, err := json.Marshal(server.FileStreamInfo{StreamConfig: server.StreamConfig{
@@ -33,7 +38,7 @@ func Replace(dataDir string, s Store, cause string) error {
 		Metadata: map[string]string{server.JSRequiredLevelMetadataKey: "none (the stream is damaged: " + cause + ")"},
 	}})
 	if err == nil {
-		err = os.Mkdir(string(s), 0o700)
+		err = os.MkdirAll(string(s), 0o700)
 	}
 	if err == nil {
 		err = os.WriteFile(s.path(server.JetStreamMetaFile), text, 0o600)
@@ -64,11 +69,23 @@ func PutBack(dataDir string) error {
 				return err
 			}
 		}
-		if err := move(filepath.Join(aside, e.Name()), string(s)); err != nil {
+		if path := filepath.Join(aside, e.Name()); e.Type().IsRegular() {
+			err = errors.Join(syncIfExists(streamsDir(dataDir)), remove(path))
+		} else {
+			err = move(path, string(s))
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return remove(aside)
+}
+
+func syncIfExists(dir string) error {
+	if err := durable.SyncDir(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 func move(from, to string) error {

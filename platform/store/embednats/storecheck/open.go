@@ -63,7 +63,7 @@ func (v *Verifier) Check(o Open, want Range) (through uint64, end bool, err erro
 	}
 	want.To = min(want.To, before.LastSeq)
 	if want.From = max(want.From, before.FirstSeq, 1); want.From > want.To {
-		return want.To, want.To == before.LastSeq, o.checkLost(o.State.State())
+		return want.To, want.To == before.LastSeq, o.CheckLost(o.State.State())
 	}
 	numbers, err := o.Store.blocks()
 	if err != nil {
@@ -130,11 +130,11 @@ func (o Open) check(numbers []uint64, want Range, limit int, scan func(Store, ui
 			return 0, o.missing(gap)
 		}
 	}
-	return through, o.checkLost(state)
+	return through, o.CheckLost(state)
 }
 
-// checkLost reports the messages that NATS has dropped from its state, because it could not load their block.
-func (o Open) checkLost(state server.StreamState) error {
+// CheckLost reports the messages that NATS has dropped from its state, because it could not load their block.
+func (o Open) CheckLost(state server.StreamState) error {
 	if state.Lost != nil {
 		if lost := slices.DeleteFunc(slices.Clone(state.Lost.Msgs), func(n uint64) bool {
 			_, known := slices.BinarySearch(o.Lost, n)

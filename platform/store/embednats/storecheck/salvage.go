@@ -38,16 +38,17 @@ func keepOriginal(block string) error {
 }
 
 // Salvage makes a closed stream usable with the records that are intact. It returns the sequences that the stream lacks, which
-// include any that were deleted earlier. The caller must then remove the stream from the inventory.
-func (s Store) Salvage() (missing []Range, err error) {
+// include any that were deleted earlier. The caller must then remove the stream from the inventory. New messages get
+// sequences after reached.
+func (s Store) Salvage(reached uint64) (missing []Range, err error) {
 	numbers, err := s.blocks()
 	if err != nil {
 		return nil, err
 	}
 	index, _ := streamindex.LoadIndex(string(s))
-	all := Range{index.First, index.Last}
+	all := Range{index.First, max(index.Last, reached)}
 	if noted := s.Noted(); noted != nil {
-		all.To = max(all.To, noted.Missing.To)
+		all.To = max(all.To, noted.Missing.To, noted.Last)
 	}
 	var runs []Range
 	for _, n := range numbers {

@@ -122,6 +122,12 @@ type Damage struct {
 	Cause string `json:"cause"`
 	// Missing has sequences that the store should contain, if NATS may no longer know that they are lost.
 	Missing Range `json:"missing,omitzero"`
+	// Removed has a sequence of each block that was removed while NATS had the stream open.
+	Removed []uint64 `json:"removed,omitempty"`
+	// Last is a sequence that the stream has reached.
+	Last uint64 `json:"last,omitempty"`
+	// Consumers has the names of the damaged consumers, if the rest of the stream is intact.
+	Consumers []string `json:"-"`
 	// Denied means that the file may be intact, but the process has no permission to read it.
 	Denied bool `json:"-"`
 }
