@@ -186,6 +186,9 @@ func (s *process) start(parent context.Context) error {
 	if err := s.claim(); err != nil {
 		return err
 	}
+	if err := s.options.requireCatalog(); err != nil {
+		return err
+	}
 	if err := s.openBudget(); err != nil {
 		return err
 	}
