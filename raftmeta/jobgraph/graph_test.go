@@ -61,7 +61,7 @@ func TestEveryFaultOfAGraphIsNamed(t *testing.T) {
 		"has the same id as an operator of stage": func(g *Graph) { g.Stages[2].Operators[0].ID = "out" },
 		"has no kind":                             func(g *Graph) { g.Stages[2].Operators[0].Kind = "" },
 		"not valid JSON":                          func(g *Graph) { g.Stages[0].Operators[0].Config = []byte("{") },
-		"configuration of 262146 bytes": func(g *Graph) {
+		"configuration of 2097154 bytes": func(g *Graph) {
 			g.Stages[0].Operators[0].Config = []byte(`"` + strings.Repeat("x", MaxConfigBytes) + `"`)
 		},
 		"has 1 inputs and 0 upstream ports":                   func(g *Graph) { g.Stages[2].Operators[0].Upstream = nil },
