@@ -52,7 +52,7 @@ type storeGuard struct {
 	inventory storecheck.Inventory // of the offline streams
 	lost      map[string][]uint64  // see storecheck.Open; nil while JetStream starts
 	// firstBlocks has the oldest block of each stream at the last start.
-	firstBlocks map[server.StreamStore]uint32
+	firstBlocks map[server.StreamStore]uint64
 }
 
 func newStoreGuard(s *server.Server, dir string, o Options, log *logger) *storeGuard {
@@ -193,7 +193,7 @@ func (g *storeGuard) findUnopened(unopened damages) error {
 }
 
 func (g *storeGuard) noteOpened() error {
-	lost, firstBlocks := map[string][]uint64{}, map[server.StreamStore]uint32{}
+	lost, firstBlocks := map[string][]uint64{}, map[server.StreamStore]uint64{}
 	stores, err := storecheck.List(g.dir)
 	for _, store := range stores {
 		rebuilt, _ := g.rebuilt.LoadAndDelete(store)
@@ -201,7 +201,7 @@ func (g *storeGuard) noteOpened() error {
 		if state == nil {
 			continue
 		}
-		if firstBlocks[state] = firstBlock(state); rebuilt == true || hasLostData(state) {
+		if firstBlocks[state] = store.FirstBlock(); rebuilt == true || hasSmallState(state) {
 			if l := state.State().Lost; l != nil {
 				lost[store.Name()] = slices.Sorted(slices.Values(l.Msgs))
 			}

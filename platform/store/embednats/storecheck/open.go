@@ -23,15 +23,18 @@ const (
 	cacheAge     = 10 * time.Second
 )
 
+// StreamState is the part of server.StreamStore that the checks use.
+type StreamState interface {
+	State() server.StreamState
+	FastState(*server.StreamState)
+	FlushAllPending() error
+}
+
 // Open is a stream that NATS has open.
 type Open struct {
 	Store Store
 	// State is NATS's view of the same files.
-	State interface {
-		State() server.StreamState
-		FastState(*server.StreamState)
-		FlushAllPending() error
-	}
+	State StreamState
 	// Lost is what NATS reported as lost when it had opened the store, such as expired blocks that an outdated index listed.
 	Lost []uint64
 }
