@@ -41,11 +41,12 @@ func NoteCorrupt(path string) error {
 
 // Noted returns the damage of the last call of Note, or nil.
 func (s Store) Noted() *Damage {
-	text, err := os.ReadFile(s.path(noteFile))
-	if err != nil {
+	if !s.exists(noteFile) {
 		return nil
 	}
 	d := damagef("%s records earlier damage", s.path(noteFile))
-	_ = json.Unmarshal(text, d) // the file's existence is what counts
+	if text, err := os.ReadFile(s.path(noteFile)); err == nil {
+		_ = json.Unmarshal(text, d) // the file's existence is what counts
+	}
 	return d
 }
