@@ -56,8 +56,10 @@ func newSite(t *testing.T, args ...string) *site {
 func (s *site) serve(binary string, env ...string) {
 	s.t.Helper()
 	s.Binary = binary
+	setup := s.Setup
+	setup.Args = slices.Concat(s.Args, s.upgradeFlags(binary))
 	var err error
-	if s.process, err = s.Start(s.t.Context(), env...); err != nil && !(errors.Is(err, e2e.ErrDied) && len(env) > 0) {
+	if s.process, err = setup.Start(s.t.Context(), env...); err != nil && !(errors.Is(err, e2e.ErrDied) && len(env) > 0) {
 		s.t.Fatal(err)
 	}
 	if s.token == "" {
@@ -75,6 +77,14 @@ func (s *site) serve(binary string, env ...string) {
 		s.t.Cleanup(s.nc.Close)
 		s.NATSClient = s.nc
 	}
+}
+
+// upgradeFlags returns the flags that the changelog requires for the current version.
+func (s *site) upgradeFlags(binary string) []string {
+	if binary != today(s.t) {
+		return nil
+	}
+	return []string{"--share-credentials", "default"}
 }
 
 // stop shuts the server down gracefully.
@@ -185,7 +195,7 @@ func (s *site) worker(name, binary string) {
 	token := strings.TrimSpace(s.weir("", "token", "create", "--role", "worker"))
 	m := &e2e.Member{
 		Name: name, Binary: binary, Env: []string{"WEIR_TOKEN=" + token}, Log: filepath.Join(s.Dir, name+".log"),
-		Args: []string{"worker", "--join", s.URL(), "--data-dir", filepath.Join(s.Dir, name), "--slots", "1", "--id", name},
+		Args: append([]string{"worker", "--join", s.URL(), "--data-dir", filepath.Join(s.Dir, name), "--slots", "1", "--id", name}, s.upgradeFlags(binary)...),
 	}
 	s.t.Cleanup(m.Kill)
 	if err := m.Start(s.t.Context()); err != nil {
