@@ -42,7 +42,7 @@ type Instance struct {
 	clockMicros int64
 	clockReads  uint64
 	random      randomSource
-	// seedsGoRuntime is set while the next random bytes are those that Go's runtime reads before any package is initialized.
+	// seedsGoRuntime is set while Go's runtime reads its random bytes, before any package is initialized.
 	seedsGoRuntime bool
 	observed       observed
 	files          [maxOpenFiles]zoneFile

@@ -29,7 +29,7 @@ func (d *damageFindings) add(hint, format string, args ...any) {
 	}
 }
 
-// or returns the findings, or else one that reports success.
+// or returns the findings, or else a finding that reports success.
 func (d damageFindings) or(format string, args ...any) []rpc.Finding {
 	if len(d) == 0 {
 		return []rpc.Finding{{Severity: rpc.OK, Text: fmt.Sprintf(format, args...)}}

@@ -13,7 +13,7 @@ import (
 // minConnectionAge is how long a new connection has for sending its credentials, even if the port is full.
 const minConnectionAge = time.Second
 
-// connections limits the connections of an HTTP port. To make room, it closes one that carries no authenticated request.
+// connections limits the connections of an HTTP port. To make room, it closes a connection without an authenticated request.
 // Since authenticated requests have fewer slots than the port has connections, there always is one.
 type connections struct {
 	max, maxStrangers int

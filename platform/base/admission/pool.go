@@ -115,7 +115,7 @@ func NewPool(limit int64, budget *memory.Account) *Pool {
 func (p *Pool) maxStrangers() int { return p.slots / 4 }
 
 // Enter adds an unauthenticated client, on which the caller must call Leave. If there are too many, it ends the oldest,
-// because rejecting the newest would lock out those that are about to authenticate.
+// because rejecting the newest would lock out the clients that are about to authenticate.
 func (p *Pool) Enter(peer Peer) *Client {
 	c := &Client{pool: p, peer: peer, slots: 1}
 	var oldest *Client

@@ -157,7 +157,7 @@ func (p *Pool) sweep() {
 	}
 }
 
-// endSlowClients returns the clients that it has failed, and those that are still blocked after an earlier failure.
+// endSlowClients returns the clients that it has failed, and the clients that are still blocked after an earlier failure.
 func (p *Pool) endSlowClients() (ended, stuck []*Client) {
 	// A tenant that is short of memory or slots displaces its own slow clients, and those of tenants that hold more.
 	short, least := map[*tenant]bool{}, int64(math.MaxInt64)

@@ -164,7 +164,7 @@ func (p *clientPort) drop(r *relay) {
 }
 
 // hold changes the bytes in transit of a client. Above the port's share, it disconnects stalled clients. Above the limit
-// for bursts, it disconnects those that have held the most memory for the longest time, so that others are still served.
+// for bursts, it disconnects the clients that have held the most memory for the longest time, so that others are still served.
 func (p *clientPort) hold(r *relay, bytes int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

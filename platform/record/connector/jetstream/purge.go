@@ -66,7 +66,7 @@ func (t Topic) confirmState(ctx context.Context, nc *nats.Conn, s state) (state,
 // deletesPerCheck is the number of messages that DeleteMessages deletes after each check of the stream.
 const deletesPerCheck = 32
 
-// DeleteMessages deletes messages of a shard, unless its stream has been replaced. It ignores those that no longer exist.
+// DeleteMessages deletes messages of a shard, unless its stream has been replaced. It ignores missing messages.
 func DeleteMessages(ctx context.Context, nc *nats.Conn, t Topic, sequences []uint64) error {
 	js, err := jsdomain.New(nc)
 	if err != nil {

@@ -89,7 +89,7 @@ func (s Store) checkFile(name string, entry fs.DirEntry) error {
 	return nil
 }
 
-// CheckRecords verifies the blocks that NATS may read when it opens the store, and those that have changed since it wrote its index.
+// CheckRecords verifies the blocks that NATS may read when it opens the store, and the blocks changed since it wrote its index.
 func (c *Closed) CheckRecords() error {
 	s := c.Store
 	numbers, err := s.blocks()
@@ -169,7 +169,7 @@ func (s Store) isCurrent(index streamindex.Stored, numbers []uint64) bool {
 	return err == nil && checksum == index.LastChecksum
 }
 
-// changedBlocks returns the last block, and those that are not older than the index.
+// changedBlocks returns the last block, and the blocks that are not older than the index.
 func (s Store) changedBlocks(numbers []uint64) []uint64 {
 	index, err := os.Stat(s.path(indexFile))
 	if err != nil {
