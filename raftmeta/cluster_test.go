@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/testport"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // cluster opens three voters on real TCP ports of this machine.
@@ -29,21 +30,25 @@ func freePort(t *testing.T) string {
 	return testport.Address(t)
 }
 
-// write proposes to whoever leads until one takes it.
+// write creates topic i through the leader, and returns that node. A proposal can commit although its leader was deposed and
+// reported an unknown outcome, so a retry may find the topic.
 func write(t *testing.T, ctx context.Context, nodes []*Node, i int) *Node {
 	t.Helper()
+	var err error
+	uncertain := false
 	for ctx.Err() == nil {
 		for _, n := range nodes {
 			if !n.Leads() {
 				continue
 			}
-			if _, err := n.Propose(ctx, topic(i)); err == nil {
+			if _, err = n.Propose(ctx, topic(i)); err == nil || uncertain && errors.Is(err, catalog.ErrExists) {
 				return n
 			}
+			uncertain = uncertain || errors.Is(err, ErrUnknownOutcome)
 		}
 		settle(ctx)
 	}
-	t.Fatal("no node took a write")
+	t.Fatalf("no node accepted topic %d: %v", i, err)
 	return nil
 }
 
