@@ -288,7 +288,7 @@ func TestEditsThatKeepStateNeedNoBackfill(t *testing.T) {
 		{", COUNT(*) AS n", "", "[1,40]"},
 	} {
 		script = strings.Replace(script, edit.old, edit.now, 1)
-		if answer := e.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil); answer.GetPipeline().GetSucceeds() != "" {
+		if answer := e.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil); answer.GetPipeline().GetReplaces() != "" {
 			t.Errorf("edit %d started a backfill", i)
 		}
 		if _, err := e.pipelines.RescalePipeline(e.ctx, connect.NewRequest(&weirv1.RescalePipelineRequest{Name: "p", Parallelism: uint32(2 + i%2)})); err != nil {

@@ -170,7 +170,7 @@ func TestAnInvalidChangeAffectsOnlyItsQueries(t *testing.T) {
 			e.untilValue("SELECT * FROM total", 20)
 			e.untilValue("SELECT * FROM vals", 1)
 			e.mustVerify("total")
-			if answer := e.mustApply(&weirv1.ApplyPipelineRequest{File: script, AllowDroppedState: true}, nil); answer.GetPipeline().GetSucceeds() != "" {
+			if answer := e.mustApply(&weirv1.ApplyPipelineRequest{File: script, AllowDroppedState: true}, nil); answer.GetPipeline().GetReplaces() != "" {
 				t.Error("removing a view has started a backfill")
 			}
 			write(`{"op":"c","after":` + other + `}`)

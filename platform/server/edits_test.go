@@ -280,7 +280,7 @@ func editAtRandom(t *testing.T, seed int) {
 		if err != nil {
 			t.Fatalf("step %d: %v\n%s", step, err, request.GetFile())
 		}
-		t.Logf("step %d, backfilled: %v\n%s", step, answer.GetPipeline().GetSucceeds() != "", request.GetFile()[strings.Index(request.GetFile(), "INSERT"):])
+		t.Logf("step %d, backfilled: %v\n%s", step, answer.GetPipeline().GetReplaces() != "", request.GetFile()[strings.Index(request.GetFile(), "INSERT"):])
 		write()
 		for i, q := range s.queries {
 			name := editResults[i]

@@ -86,7 +86,7 @@ CREATE MATERIALIZED VIEW sold AS SELECT city, %s AS n FROM sales %s GROUP BY cit
 	for count := 0; count == 0; count, _ = look() {
 		more()
 	}
-	if got := apply("-COUNT(*)", "WHERE city IN (SELECT name FROM cities)", true); got.GetPipeline().GetSucceeds() != "sales" {
+	if got := apply("-COUNT(*)", "WHERE city IN (SELECT name FROM cities)", true); got.GetPipeline().GetReplaces() != "sales" {
 		t.Fatalf("it is applied as %v", got.GetPipeline())
 	}
 	for anew := false; !anew; _, anew = look() {

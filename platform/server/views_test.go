@@ -37,7 +37,7 @@ func asked(ctx context.Context, t *testing.T, url, sql string) (rows []string, n
 	for answer.Receive() {
 		rows = append(rows, answer.Msg().GetRows()...)
 		notes += strings.Join(answer.Msg().GetNotes(), "\n")
-		if n := answer.Msg().GetRefused(); n > 0 {
+		if n := answer.Msg().GetRejectedRows(); n > 0 {
 			t.Errorf("%s: %d rows were refused: %s", sql, n, answer.Msg().GetReason())
 		}
 	}

@@ -52,12 +52,12 @@ INSERT INTO shop SELECT city, amount FROM sales;`, shop.URL))
 		t.Helper()
 		out, said, exit := weir(t, s.URL(), "why", "orders", "-o", "json")
 		var answer struct {
-			Causes []struct{ Reason, Text string }
+			Causes []struct{ Code, Text string }
 		}
 		if err := json.Unmarshal([]byte(out), &answer); exit != 0 || err != nil || len(answer.Causes) == 0 {
 			t.Fatalf("weir why: %s%s, %v", out, said, err)
 		}
-		return answer.Causes[0].Reason, answer.Causes[0].Text
+		return answer.Causes[0].Code, answer.Causes[0].Text
 	}
 	until := func(what string, is func() bool) {
 		t.Helper()
@@ -72,11 +72,11 @@ INSERT INTO shop SELECT city, amount FROM sales;`, shop.URL))
 	}
 	until("held by the sink", func() bool {
 		reason, text := why()
-		return reason == "sink" && strings.Contains(text, "closed for lunch")
+		return reason == "sink_unavailable" && strings.Contains(text, "closed for lunch")
 	})
 	open.Store(true)
 	until("done", func() bool { return taken.Load() >= rows })
-	until("free", func() bool { reason, _ := why(); return reason == "idle" || reason == "well" || reason == "asleep" })
+	until("free", func() bool { reason, _ := why(); return reason == "idle" || reason == "healthy" || reason == "asleep" })
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -64,7 +64,7 @@ INSERT INTO marked SELECT k, n, CHAR_LENGTH(%s) FROM orders;`, work)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p := first.Msg.Pipeline; p.Parallelism != 1 || p.GetFollows().GetMost() != 4 {
+	if p := first.Msg.Pipeline; p.Parallelism != 1 || p.GetAutoscaling().GetMax() != 4 {
 		t.Fatalf("it begins as %v", p)
 	}
 	until := func(what string, is func(*weirv1.Pipeline) bool) *weirv1.Pipeline {
@@ -90,8 +90,8 @@ INSERT INTO marked SELECT k, n, CHAR_LENGTH(%s) FROM orders;`, work)
 		}
 	}
 	wide := until("wider", func(p *weirv1.Pipeline) bool { return p.RunningParallelism > 1 })
-	if why := wide.Follows.Cause; !strings.HasPrefix(why, "orders has a lag of ") || !strings.Contains(why, "% busy") || wide.Revision != 1 {
-		t.Errorf("revision %d, %d tasks, since %s: %s", wide.Revision, wide.RunningParallelism, wide.Follows.Since.AsTime(), why)
+	if why := wide.Autoscaling.Cause; !strings.HasPrefix(why, "orders has a lag of ") || !strings.Contains(why, "% busy") || wide.Revision != 1 {
+		t.Errorf("revision %d, %d tasks, since %s: %s", wide.Revision, wide.RunningParallelism, wide.Autoscaling.Since.AsTime(), why)
 	}
 	again()
 

@@ -35,7 +35,7 @@ func TestARemoteWorkerReportsItsResourceUsageAndLog(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if w := r.Msg.GetWorkers(); len(w) == 1 && w[0].GetMemoryBytes() > 1<<20 && w[0].GetProcessors() > 0 {
+		if w := r.Msg.GetWorkers(); len(w) == 1 && w[0].GetMemoryBytes() > 1<<20 && w[0].GetCpus() > 0 {
 			break
 		}
 		time.Sleep(20 * time.Millisecond)

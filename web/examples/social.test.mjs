@@ -17,7 +17,7 @@ const site = `http://127.0.0.1:${port}`
 let backend
 
 before(async () => {
-  await start('--auth', 'on', '--cors-origin', site, '--log-max-bytes', '1GiB')
+  await start('--auth', 'on', '--cors-origin', site, '--nats-max-bytes', '1GiB')
   const env = { ...process.env, WEIR_SERVER: url, PATH: join(root, 'bin') + delimiter + process.env.PATH }
   const WEIR_TOKEN = readFileSync(join(dir, 'data', 'admin.token'), 'utf8').trim()
   const APP_TOKEN = execFileSync('sh', ['setup.sh'], { cwd, env: { ...env, WEIR_TOKEN }, encoding: 'utf8' }).trim()

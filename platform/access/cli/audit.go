@@ -72,7 +72,7 @@ func (a *app) printAudit(e *weirv1.AuditEntry, o outputFormat) error {
 	if e.GetNamespace() != "" {
 		what = e.GetNamespace() + "/" + what
 	}
-	line := fmt.Sprintf("%s  %-10s  %-41s  %-24s  %s", moment(e.GetTime()), orDefault(e.GetWho(), "-"), e.GetMethod(), orDefault(what, "-"), e.GetOutcome())
+	line := fmt.Sprintf("%s  %-10s  %-41s  %-24s  %s", moment(e.GetTime()), orDefault(e.GetCaller(), "-"), e.GetMethod(), orDefault(what, "-"), e.GetOutcome())
 	if e.GetRemote() != "" {
 		line += "  " + e.GetRemote()
 	}

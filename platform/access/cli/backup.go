@@ -70,7 +70,7 @@ migrate a cluster without duplicates, use --stop.`,
 			in := &received{next: func() ([]byte, error) {
 				for s.Receive() {
 					m := s.Msg()
-					if text := m.GetDoing(); text != "" {
+					if text := m.GetProgress(); text != "" {
 						doing.Store(text)
 					}
 					if m.GetSummary() != nil {
@@ -242,7 +242,7 @@ func (a *app) openBackup(name string) (io.ReadCloser, int64, error) {
 func (a *app) printRestored(r *weirv1.RestoreBackupResponse) error {
 	t := newTable("KIND", "NAMESPACE", "NAME", "RESULT", "NOTE")
 	for _, e := range r.GetEntries() {
-		t.row(e.GetKind(), dash(e.GetNamespace()), dash(e.GetName()), orDefault(e.GetOutcome(), e.GetDone()), dash(e.GetNote()))
+		t.row(e.GetKind(), dash(e.GetNamespace()), dash(e.GetName()), e.GetOutcome(), dash(e.GetNote()))
 	}
 	if err := t.print(a.env.Stdout, a.out()); err != nil {
 		return err

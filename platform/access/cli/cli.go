@@ -138,7 +138,7 @@ default is ` + DefaultServer + `.`,
 		if rest := cmd.Flags().Args(); len(rest) > 0 && cmd.HasSubCommands() {
 			return noSuchCommand(cmd, rest) // its flags are not known for that reason
 		}
-		if hint := cmp.Or(plainFile(cmd, err), fixedTopicSetting(cmd, err)); hint != "" {
+		if hint := cmp.Or(removedFlagHint(cmd.Flags(), err), plainFile(cmd, err), fixedTopicSetting(cmd, err)); hint != "" {
 			return usageError(err, "%s", hint)
 		}
 		if invalid := (*pflag.InvalidValueError)(nil); errors.As(err, &invalid) {
@@ -178,7 +178,6 @@ default is ` + DefaultServer + `.`,
 		}
 	}
 	root.AddCommand(exitCodesTopic())
-	addFlagAliases(root)
 	acceptDays(root)
 	return root
 }

@@ -94,7 +94,6 @@ type connectorJSON struct {
 	Name    string   `json:"name"`
 	Doc     string   `json:"doc"`
 	Aliases []string `json:"aliases"`
-	Also    []string `json:"also"` // the released name of aliases
 	Source  any      `json:"source"`
 	Sink    any      `json:"sink"`
 	Lookup  bool     `json:"lookup"`
@@ -108,7 +107,6 @@ type halfJSON struct {
 type optionJSON struct {
 	Name     string       `json:"name"`
 	Aliases  []string     `json:"aliases"`
-	Also     []string     `json:"also"` // the released name of aliases
 	Type     string       `json:"type"`
 	Doc      string       `json:"doc"`
 	Required bool         `json:"required"`
@@ -122,8 +120,7 @@ type choiceJSON struct {
 }
 
 func connectorOf(c *connector.Connector, options bool) connectorJSON {
-	out := connectorJSON{Name: c.Name, Doc: c.Doc, Also: append([]string{}, c.Also...), Source: c.Source != nil, Sink: c.Sink != nil, Lookup: c.Lookup != nil}
-	out.Aliases = out.Also
+	out := connectorJSON{Name: c.Name, Doc: c.Doc, Aliases: append([]string{}, c.Also...), Source: c.Source != nil, Sink: c.Sink != nil, Lookup: c.Lookup != nil}
 	if options && c.Source != nil {
 		out.Source = halfOf(c.Source.Spec)
 	}
@@ -145,7 +142,7 @@ func halfOf(s connector.Spec) halfJSON {
 			aliases = slices.Insert(aliases, 0, f.Renamed)
 		}
 		half.Options = append(half.Options, optionJSON{
-			Name: strings.ReplaceAll(f.Name, connector.AnyName, "NAME"), Aliases: aliases, Also: aliases, Type: string(f.Type), Doc: f.Doc,
+			Name: strings.ReplaceAll(f.Name, connector.AnyName, "NAME"), Aliases: aliases, Type: string(f.Type), Doc: f.Doc,
 			Required: f.Required, Default: f.Default, Choices: choices,
 		})
 	}
@@ -164,7 +161,7 @@ func (a *app) printAny(v any) error {
 func (a *app) connectorTry() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "test FILE", Aliases: []string{"try"}, Short: "Test the connections of a pipeline file or SQL script",
+		Use: "test FILE", Short: "Test the connections of a pipeline file or SQL script",
 		Long: `Test the connection to every source, lookup table and sink of a pipeline file or SQL
 script. The server makes the connections, using its secrets. Up to three records of
 each source are shown. Nothing is written, and the pipeline is not applied.
@@ -207,9 +204,9 @@ func (a *app) printTrials(trials []*weirv1.ConnectorTrial) error {
 	p := a.out()
 	var b strings.Builder
 	for _, t := range trials {
-		fmt.Fprintf(&b, "%s %s: %s", t.GetRole(), p.bold(strings.TrimPrefix(t.GetOperator(), t.GetRole()+".")), strings.TrimSpace(t.GetConnector()+" "+t.GetAt()))
+		fmt.Fprintf(&b, "%s %s: %s", t.GetRole(), p.bold(strings.TrimPrefix(t.GetOperator(), t.GetRole()+".")), strings.TrimSpace(t.GetConnector()+" "+t.GetTarget()))
 		if t.GetProblem() == "" {
-			fmt.Fprintf(&b, ": %s\n", p.green(t.GetSaw()))
+			fmt.Fprintf(&b, ": %s\n", p.green(t.GetResult()))
 		} else {
 			fmt.Fprintf(&b, "\n  %s %s\n", p.red("error:"), t.GetProblem())
 		}

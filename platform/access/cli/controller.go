@@ -36,12 +36,12 @@ addresses and whether the leader can reach them.`,
 			if o == formatJSON {
 				return printJSONList(a.env.Stdout, r.Msg.GetControllers())
 			}
-			led := slices.ContainsFunc(r.Msg.GetControllers(), (*weirv1.ClusterController).GetLeads)
+			led := slices.ContainsFunc(r.Msg.GetControllers(), (*weirv1.ClusterController).GetLeader)
 			t := newTable("ID", "ROLE", "RAFT", "URL", "VERSION", "REACHABLE")
 			for _, m := range r.Msg.GetControllers() {
 				role := "voter"
 				switch {
-				case m.GetLeads():
+				case m.GetLeader():
 					role = "leader"
 				case !m.GetVoter():
 					role = "learner"

@@ -27,7 +27,7 @@ func (fakeConnectors) TryConnectors(_ context.Context, r *connect.Request[weirv1
 		return connect.NewResponse(&weirv1.TryConnectorsResponse{Problems: []*weirv1.Problem{{Message: `unknown field "sorces"`, Line: 2, Column: 1}}}), nil
 	}
 	return connect.NewResponse(&weirv1.TryConnectorsResponse{Trials: []*weirv1.ConnectorTrial{
-		{Operator: "clicks", Role: "source", Connector: "queue", At: "clicks", Saw: "a record was read", Rows: []string{`{"city":"Oslo"}`}},
+		{Operator: "clicks", Role: "source", Connector: "queue", Target: "clicks", Result: "a record was read", Rows: []string{`{"city":"Oslo"}`}},
 		{Operator: "sink.out", Role: "sink", Connector: "hole", Problem: "nobody is let in", Hint: "look at the password"},
 	}}), nil
 }

@@ -86,7 +86,7 @@ func (f *fakeFunctions) ListQuarantine(_ context.Context, r *connect.Request[wei
 		return connect.NewResponse(&weirv1.ListQuarantineResponse{}), nil
 	}
 	return connect.NewResponse(&weirv1.ListQuarantineResponse{Functions: []*weirv1.QuarantinedFunction{{
-		Type: "com.example/away", Id: "ann", Pipeline: "shop", Reason: "the endpoint refuses: POST http://127.0.0.1:8000/: status 404 Not Found", Since: someTime, Tries: 3, Messages: 1200,
+		Type: "com.example/away", Id: "ann", Pipeline: "shop", Reason: "the endpoint refuses: POST http://127.0.0.1:8000/: status 404 Not Found", Since: someTime, Attempts: 3, Messages: 1200,
 	}}}), nil
 }
 

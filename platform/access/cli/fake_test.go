@@ -355,7 +355,7 @@ func (f *fake) RescalePipeline(_ context.Context, r *connect.Request[weirv1.Resc
 
 func (f *fake) ListRevisions(_ context.Context, r *connect.Request[weirv1.ListRevisionsRequest]) (*connect.Response[weirv1.ListRevisionsResponse], error) {
 	list := []*weirv1.PipelineRevision{
-		{Revision: 4, Applied: someTime, Current: true, Again: 2, Changes: []string{"~ module alert: changed from 0123456789ab to cdef01234567"}},
+		{Revision: 4, Applied: someTime, Current: true, RollbackTo: 2, Changes: []string{"~ module alert: changed from 0123456789ab to cdef01234567"}},
 		{Revision: 3, Applied: someTime, By: "k7", Failed: "function alert died of its first record\n  at main.alert", FailedAt: someTime, Changes: []string{"- sleep: never", "+ sleep: {after: 10s}", "~ module alert: changed from cdef01234567 to 0123456789ab"}},
 		{Revision: 2, Applied: someTime, By: "k7"},
 	}
@@ -413,7 +413,7 @@ func (f *fake) CreateNamespace(_ context.Context, r *connect.Request[weirv1.Crea
 
 func (f *fake) ListNamespaces(context.Context, *connect.Request[weirv1.ListNamespacesRequest]) (*connect.Response[weirv1.ListNamespacesResponse], error) {
 	return connect.NewResponse(&weirv1.ListNamespacesResponse{Namespaces: []*weirv1.Namespace{{Name: "default", Topics: 3, Modules: 1, Pipelines: 1}, {Name: "team", Created: someTime, Pipelines: 2,
-		Limits: &weirv1.NamespaceLimits{Slots: new(uint32(8)), Pipelines: new(uint32(2)), ModuleBytes: new(uint64(200 << 20)), GuestShare: new(uint32(500)), GuestMemory: new(uint64(512 << 20))},
+		Limits: &weirv1.NamespaceLimits{Slots: new(uint32(8)), Pipelines: new(uint32(2)), ModuleBytes: new(uint64(200 << 20)), CpuMillicores: new(uint32(500)), GuestMemory: new(uint64(512 << 20))},
 		Used:   &weirv1.NamespaceLimits{Slots: new(uint32(6)), ModuleBytes: new(uint64(3 << 19))}}}}), nil
 }
 

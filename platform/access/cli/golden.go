@@ -134,7 +134,6 @@ func compareGolden(want, got []goldenRow) string {
 			unexpected = append(unexpected, g)
 		}
 	}
-	missing, unexpected = pairRewordedReasons(missing, unexpected)
 	var diff []string
 	for _, w := range missing {
 		diff = append(diff, "- "+w.label())

@@ -58,7 +58,7 @@ limits; weir topic list shows the stored sizes.`,
 			for _, n := range r.Msg.GetNamespaces() {
 				used, limit := n.GetUsed(), n.GetLimits()
 				t.row(n.GetName(), fmt.Sprint(n.GetTopics()), ofLimit(n.GetModules(), limit.GetModules(), count), ofLimit(n.GetPipelines(), limit.GetPipelines(), count),
-					ofLimit(used.GetSlots(), limit.GetSlots(), count), ofLimit(used.GetModuleBytes(), limit.GetModuleBytes(), size), orDash(limit.GetGuestMemory(), size), orDash(limit.GetGuestShare(), cpus), moment(n.GetCreated()),
+					ofLimit(used.GetSlots(), limit.GetSlots(), count), ofLimit(used.GetModuleBytes(), limit.GetModuleBytes(), size), orDash(limit.GetGuestMemory(), size), orDash(limit.GetCpuMillicores(), cpus), moment(n.GetCreated()),
 					ofLimit(used.GetTopicBytes(), limit.GetTopicBytes(), size))
 			}
 			return t.print(a.env.Stdout, a.out())

@@ -49,14 +49,14 @@ namespace must have a size limit.`,
 				}
 			}
 			limits := &weirv1.NamespaceLimits{
-				Slots:       given(cmd, "slots", &slots),
-				Pipelines:   given(cmd, "pipelines", &pipelines),
-				Modules:     given(cmd, "modules", &modules),
-				ModuleBytes: given(cmd, "bytes", &bytes),
-				GuestShare:  given(cmd, "cpu", &share),
-				GuestMemory: given(cmd, "memory", &memory),
-				Hosts:       given(cmd, "hosts", &hosts),
-				Folders:     given(cmd, "directories", &folders),
+				Slots:         given(cmd, "slots", &slots),
+				Pipelines:     given(cmd, "pipelines", &pipelines),
+				Modules:       given(cmd, "modules", &modules),
+				ModuleBytes:   given(cmd, "bytes", &bytes),
+				CpuMillicores: given(cmd, "cpu", &share),
+				GuestMemory:   given(cmd, "memory", &memory),
+				Hosts:         given(cmd, "hosts", &hosts),
+				Directories:   given(cmd, "directories", &folders),
 
 				TotalMemory:    given(cmd, "total-memory", &totalMemory),
 				PipelineMemory: given(cmd, "pipeline-memory", &pipelineMemory),
@@ -71,7 +71,7 @@ namespace must have a size limit.`,
 				return usageError(fmt.Errorf("--unlimited cannot be combined with other limits"), "to remove a single limit, set that limit to 0, for example --slots 0")
 			case unlimited:
 				limits = &weirv1.NamespaceLimits{Slots: new(uint32), Pipelines: new(uint32), Modules: new(uint32), ModuleBytes: new(uint64),
-					GuestShare: new(uint32), GuestMemory: new(uint64), Hosts: new(string), Folders: new(string),
+					CpuMillicores: new(uint32), GuestMemory: new(uint64), Hosts: new(string), Directories: new(string),
 					TotalMemory: new(uint64), PipelineMemory: new(uint64), QueryMemory: new(uint64), TopicBytes: new(uint64)}
 			case !named:
 				return usageError(fmt.Errorf("no limit specified"), "usage: %s; see %s --help", cmd.UseLine(), cmd.CommandPath())
@@ -131,14 +131,14 @@ func limitsText(l *weirv1.NamespaceLimits) string {
 			list = append(list, e.text+" "+size(e.limit))
 		}
 	}
-	if n := l.GetGuestShare(); n > 0 {
+	if n := l.GetCpuMillicores(); n > 0 {
 		list = append(list, "function CPU "+cpus(n))
 	}
 	if l.GetHosts() != "" {
 		list = append(list, "hosts "+l.GetHosts())
 	}
-	if l.GetFolders() != "" {
-		list = append(list, "directories "+l.GetFolders())
+	if l.GetDirectories() != "" {
+		list = append(list, "directories "+l.GetDirectories())
 	}
 	if l.GetReadTokenRequests() != "" {
 		list = append(list, "read token requests "+l.GetReadTokenRequests())

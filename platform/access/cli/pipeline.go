@@ -147,7 +147,7 @@ func (a *app) printDiff(d *weirv1.DiffPipelineResponse) error {
 		fmt.Fprintf(w, "%s would be backfilled, and all state would be recomputed from the sources, if they still contain their records\n", p.bold(strings.Join(names, ", ")))
 		return nil
 	}
-	for _, name := range d.GetBeginsEmpty() {
+	for _, name := range d.GetStartsEmpty() {
 		fmt.Fprintf(w, "without a backfill, %s would omit the input that the pipeline has already read\n", p.bold(name))
 	}
 	return nil
@@ -296,9 +296,9 @@ prints a warning; --build rebuilds it.`,
 				return printJSON(a.env.Stdout, r.Msg)
 			}
 			got := r.Msg.GetPipeline()
-			if name := got.GetSucceeds(); name != "" {
+			if name := got.GetReplaces(); name != "" {
 				a.confirm("pipeline %s is backfilling %s and will replace %s when it has caught up; until then, weir pipeline status %s shows its progress",
-					got.GetName(), strings.Join(r.Msg.GetDiff().GetBeginsEmpty(), ", "), name, got.GetName())
+					got.GetName(), strings.Join(r.Msg.GetDiff().GetStartsEmpty(), ", "), name, got.GetName())
 				return nil
 			}
 			if r.Msg.GetUnchanged() {

@@ -29,7 +29,7 @@ func (a *app) mayDrop(ctx context.Context, c *clients, text []byte) (bool, error
 		return false, err
 	}
 	question := "State would be lost."
-	if names := d.GetBeginsEmpty(); len(names) > 0 {
+	if names := d.GetStartsEmpty(); len(names) > 0 {
 		question = strings.Join(names, ", ") + " would omit the input that the pipeline has already read; use --backfill to rebuild from the sources first."
 	}
 	if err := a.sure(ctx, question+" Continue?", false); err != nil {
@@ -43,7 +43,7 @@ func (a *app) mayDrop(ctx context.Context, c *clients, text []byte) (bool, error
 func (a *app) succeeded(ctx context.Context, c *clients, name string) error {
 	next := name + "-next"
 	r, err := c.pipelines.GetPipeline(ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Namespace: a.namespace, Name: next}))
-	if err != nil || r.Msg.GetStatus().GetPipeline().GetSucceeds() != name {
+	if err != nil || r.Msg.GetStatus().GetPipeline().GetReplaces() != name {
 		return nil //nolint:nilerr // there is none, or deleting says what is wrong
 	}
 	return fail(ExitRefused, fmt.Errorf("cannot delete pipeline %q: pipeline %s is being backfilled to replace it", name, next), "to cancel the backfill, run: weir pipeline delete %s", next)

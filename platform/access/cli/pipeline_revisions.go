@@ -55,8 +55,8 @@ func (a *app) revisionTable(list []*weirv1.PipelineRevision) *table {
 		if r.GetFailed() != "" {
 			lines = append(lines, p.red("rolled back "+moment(r.GetFailedAt())+": ")+firstLine(r.GetFailed()))
 		}
-		if r.GetAgain() != 0 {
-			lines = append(lines, fmt.Sprintf("rollback to revision %d", r.GetAgain()))
+		if r.GetRollbackTo() != 0 {
+			lines = append(lines, fmt.Sprintf("rollback to revision %d", r.GetRollbackTo()))
 		}
 		if r.GetCanary() != 0 {
 			lines = append(lines, "for "+shareOf(r.GetCanary())+" of the keys")

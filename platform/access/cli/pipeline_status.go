@@ -228,9 +228,9 @@ func parallelismLine(pl *weirv1.Pipeline) string {
 	if now := pl.GetRunningParallelism(); now != 0 && now != pl.GetParallelism() {
 		s += fmt.Sprintf(", currently %d", now)
 	}
-	if l := pl.GetFollows(); l != nil {
+	if l := pl.GetAutoscaling(); l != nil {
 		if l.GetSince() == nil {
-			return s + fmt.Sprintf(" (autoscaling from %d to %d)", l.GetLeast(), l.GetMost())
+			return s + fmt.Sprintf(" (autoscaling from %d to %d)", l.GetMin(), l.GetMax())
 		}
 		return s + fmt.Sprintf(", since %s: %s", moment(l.GetSince()), l.GetCause())
 	}

@@ -48,7 +48,7 @@ func (a *app) awaitBackfill(ctx context.Context, c *clients, next *weirv1.Pipeli
 	defer cancel()
 	done := false
 	for retry := takeoverPolling.Start(); !done && retry.Wait(ctx); {
-		r, err := c.pipelines.GetPipeline(ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Namespace: next.GetNamespace(), Name: next.GetSucceeds()}))
+		r, err := c.pipelines.GetPipeline(ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Namespace: next.GetNamespace(), Name: next.GetReplaces()}))
 		done = err == nil && r.Msg.GetStatus().GetPipeline().GetUid() == next.GetUid()
 	}
 	if p.end(); !done {

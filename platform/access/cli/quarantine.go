@@ -46,7 +46,7 @@ func (a *app) quarantineList() *cobra.Command {
 			}
 			t := newTable("ADDRESS", "PIPELINE", "SINCE", "ATTEMPTS", "QUEUED", "REASON")
 			for _, f := range m.Msg.GetFunctions() {
-				t.row(f.GetType()+"/"+f.GetId(), f.GetPipeline(), moment(f.GetSince()), fmt.Sprint(f.GetTries()), count(f.GetMessages()), cut(f.GetReason()))
+				t.row(f.GetType()+"/"+f.GetId(), f.GetPipeline(), moment(f.GetSince()), fmt.Sprint(f.GetAttempts()), count(f.GetMessages()), cut(f.GetReason()))
 			}
 			if err := t.print(a.env.Stdout, a.out()); err != nil {
 				return err
@@ -86,7 +86,7 @@ func (a *app) quarantineShow() *cobra.Command {
 				return printJSON(a.env.Stdout, f)
 			}
 			return pairs(a.env.Stdout, a.out(), "address", args[0], "pipeline", f.GetPipeline(), "since", moment(f.GetSince()),
-				"attempts", fmt.Sprint(f.GetTries()), "queued", count(f.GetMessages())+" messages", "reason", f.GetReason())
+				"attempts", fmt.Sprint(f.GetAttempts()), "queued", count(f.GetMessages())+" messages", "reason", f.GetReason())
 		}),
 	}
 	outputFlag(cmd, &o, formatTable, formatJSON)

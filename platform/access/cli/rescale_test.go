@@ -16,9 +16,9 @@ func TestTheStatusNamesTheParallelismThatRunsAndThatOfTheFileWhereTheyDiffer(t *
 		"5, currently 2": {Parallelism: 5, RunningParallelism: 2, FileParallelism: 5},
 		"5, currently 2 (rescaled; the file specifies 1)": {Parallelism: 5, RunningParallelism: 2, FileParallelism: 1},
 		"3 (rescaled; the file specifies 2)":              {Parallelism: 3, FileParallelism: 2},
-		"1 (autoscaling from 1 to 32)":                    {Parallelism: 1, FileParallelism: 1, Follows: &weirv1.FollowedLoad{Least: 1, Most: 32}},
+		"1 (autoscaling from 1 to 32)":                    {Parallelism: 1, FileParallelism: 1, Autoscaling: &weirv1.FollowedLoad{Min: 1, Max: 32}},
 		"3, currently 1, since 2026-12-23 12:04:00Z: orders lag 40,000 records and map is busy 97 %": {Parallelism: 3, RunningParallelism: 1, FileParallelism: 3,
-			Follows: &weirv1.FollowedLoad{Least: 1, Most: 32, Since: timestamppb.New(time.Date(2026, 12, 23, 12, 4, 0, 0, time.UTC)), Cause: "orders lag 40,000 records and map is busy 97 %"}},
+			Autoscaling: &weirv1.FollowedLoad{Min: 1, Max: 32, Since: timestamppb.New(time.Date(2026, 12, 23, 12, 4, 0, 0, time.UTC)), Cause: "orders lag 40,000 records and map is busy 97 %"}},
 	} {
 		if got := parallelismLine(p); got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -32,8 +32,8 @@ func (a *app) addServerRows(ctx context.Context, c *clients, query string, edit 
 	var columns []string
 	for s.Receive() {
 		m := s.Msg()
-		if m.GetRefused() > 0 {
-			return fmt.Errorf("the query skipped %s; first error: %s", many(m.GetRefused(), "row"), m.GetReason())
+		if m.GetRejectedRows() > 0 {
+			return fmt.Errorf("the query skipped %s; first error: %s", many(m.GetRejectedRows(), "row"), m.GetReason())
 		}
 		if m.GetFollows() || slices.ContainsFunc(m.GetKinds(), func(kind byte) bool { return kind != 0 }) {
 			return errors.New("the query must be bounded and return only inserts")

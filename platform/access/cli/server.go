@@ -125,8 +125,6 @@ other with certificates (--raft-tls) or with the key in --secrets-key-file.`,
 	f.Var((*sizeFlag)(&o.LetterBytes), "dead-letter-bytes", "maximum size of each new dead-letter topic, such as 1GiB (0: unlimited)")
 	a.natsFlags(cmd, &o.NATSLogin)
 	f.StringVar(&o.NATSListen, "nats-listen", "", "listen address of the embedded NATS server for NATS clients (default: disabled)")
-	f.Bool("nats-auth", false, "no effect") // the configuration files of existing clusters contain it
-	must(f.MarkHidden("nats-auth"))
 	f.StringVar(&o.NATSClusterListen, "nats-cluster-listen", "", "listen address for traffic between embedded NATS servers; required with --nats-peers")
 	f.StringSliceVar(&o.NATSPeers, "nats-peers", nil, "comma-separated --nats-cluster-listen addresses of all three controllers, which then replicate topics and sync every write")
 	f.StringVar(&o.BlobURL, "blob", "", "object store for state, modules and job graphs: s3://BUCKET/PREFIX?region=NAME, gs://, azblob://, hdfs:// or file:///DIR "+

@@ -33,20 +33,17 @@ You can also set each flag in the environment (--data-dir as %sDATA_DIR)
 or in the YAML file given by --config (as data-dir). The command line overrides the
 environment, which overrides the file.`, prefix)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-		var errs []error
+		errs := []error{a.rejectRemovedVariables(cmd.Flags(), prefix)}
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			name := envName(prefix, f.Name)
-			if alias, ok := flagAliases[f.Name]; ok && a.env.Getenv(name) == "" {
-				name = envName(prefix, alias)
-			}
 			if value := a.env.Getenv(name); value != "" && !f.Changed && (f.Name == "config" || !ofClients[f.Name]) {
 				if err := cmd.Flags().Set(f.Name, value); err != nil {
 					errs = append(errs, fmt.Errorf("%s: %w", name, err))
 				}
 			}
 		})
-		if len(errs) > 0 {
-			return usageError(errors.Join(errs...), "correct or unset the environment variable")
+		if err := errors.Join(errs...); err != nil {
+			return usageError(err, "correct or unset the environment variable")
 		}
 		if *path == "" {
 			return nil
@@ -113,6 +110,9 @@ func setFrom(flags *pflag.FlagSet, name string, value *yaml.Node, known []string
 	f := flags.Lookup(name)
 	switch {
 	case f == nil || ofClients[name]:
+		if fix := removedFlagFix(flags, name, func(flag string) string { return flag }); fix != "" {
+			return fmt.Errorf("unknown flag; %s", fix)
+		}
 		if near := nearest.Suggest(name, known); near != "" {
 			return fmt.Errorf("unknown flag; %s", near)
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -147,9 +146,7 @@ func (a *app) runSQL(cmd *cobra.Command, c *clients, r *weirv1.RunQueryRequest, 
 		return line + ", " + elapsed.Round(100*time.Millisecond).String()
 	})
 	defer working.end()
-	request := connect.NewRequest(r)
-	request.Header().Set("Weir-Non-Finite", "strings") // earlier servers return null without it
-	s, err := c.queries.Run(cmd.Context(), request)
+	s, err := c.queries.Run(cmd.Context(), connect.NewRequest(r))
 	if err != nil {
 		return a.refusedFile(a.sqlSource(), []byte(text), fmt.Errorf("cannot run the query: %w", err))
 	}
@@ -193,22 +190,6 @@ type sqlPrinter struct {
 	changes bool       // rows can be retracted
 	live    *liveTable // nil if rows are printed as they arrive
 	widths  []int      // the column widths so far, for an unbounded query
-
-	hidesLast bool // the last column is not printed
-}
-
-// withFormerName are the columns of SHOW FUNCTIONS and SET. The last one repeats another under its former name.
-var withFormerName = [][]string{{"function", "arguments", "description", "example", "what it gives"}, {"option", "values", "what it takes"}}
-
-// shown returns the columns to print. Only programs require a column's former name, so a table omits it.
-func (p *sqlPrinter) shown(columns []*weirv1.QueryColumn) []*weirv1.QueryColumn {
-	p.hidesLast = p.format == formatTable && slices.ContainsFunc(withFormerName, func(names []string) bool {
-		return slices.EqualFunc(columns, names, func(c *weirv1.QueryColumn, name string) bool { return c.GetName() == name })
-	})
-	if p.hidesLast {
-		return columns[:len(columns)-1]
-	}
-	return columns
 }
 
 func (p *sqlPrinter) portion(m *weirv1.RunQueryResponse) error {
@@ -216,12 +197,12 @@ func (p *sqlPrinter) portion(m *weirv1.RunQueryResponse) error {
 		p.app.confirm("%s", note)
 	}
 	p.app.warnIncomplete(m.GetIncomplete())
-	if m.GetRefused() > 0 {
-		fmt.Fprintf(p.app.env.Stderr, "skipped %s; first error: %s\n", many(m.GetRefused(), "row"), m.GetReason())
+	if m.GetRejectedRows() > 0 {
+		fmt.Fprintf(p.app.env.Stderr, "skipped %s; first error: %s\n", many(m.GetRejectedRows(), "row"), m.GetReason())
 	}
 	if len(m.GetColumns()) > 0 {
 		var heads []string
-		for _, c := range p.shown(m.GetColumns()) {
+		for _, c := range m.GetColumns() {
 			p.names, p.numeric = append(p.names, c.GetName()), append(p.numeric, numeric(c.GetType()))
 			head := c.GetName()
 			if numeric(c.GetType()) {
@@ -244,9 +225,6 @@ func (p *sqlPrinter) portion(m *weirv1.RunQueryResponse) error {
 			return err
 		}
 		p.rows++
-		if p.hidesLast {
-			values = values[:len(values)-1]
-		}
 		if err := p.row(values, kind); err != nil {
 			return err
 		}

@@ -6,8 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"strings"
-
-	"connectrpc.com/connect"
 )
 
 // shellHelp is the output of \?.
@@ -30,8 +28,6 @@ func (s *session) command(name string, arguments []string) {
 	case `\d`:
 		if len(arguments) > 0 {
 			s.run("DESCRIBE `" + strings.Trim(arguments[0], "`") + "`")
-		} else if _, err := s.look("SHOW FULL TABLES"); connect.CodeOf(err) == connect.CodeInvalidArgument {
-			s.run("SHOW TABLES") // the server is an earlier release
 		} else {
 			s.run("SHOW FULL TABLES")
 		}

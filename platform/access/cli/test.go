@@ -54,9 +54,7 @@ In expected.jsonl, the "@output" field names the output or sink of a line; the d
 is the first output. Dead letters use the output "dead_letters". Lines are compared as
 JSON in any order, because order is guaranteed only within a key.
 
-A dead letter also matches if its expected reason is an error message from an earlier
-Weir release that has since been reworded. Errors from your own functions must match
-exactly. Lookup joins query their external systems, as they do on a server.
+Lookup joins query their external systems, as they do on a server.
 
 If a module's source has changed, the module is rebuilt first with the project's build
 tool (such as build.sh, go build or make), or with the command last passed to weir dev

@@ -31,7 +31,7 @@ func (s *scopeFlags) register(cmd *cobra.Command) {
 	cmd.MarkFlagsRequiredTogether("oidc-issuer", "oidc-audience", "oidc-bind")
 }
 
-// apply adds the scope to a request. It rejects other roles here, because an older server would ignore their scope.
+// apply adds the scope to a request.
 func (s *scopeFlags) apply(cmd *cobra.Command, r *weirv1.CreateTokenRequest) error {
 	given := cmd.Flags().Changed
 	if !given("publish") && !given("read") && !given("call") && !given("webhook") && !given("oidc-issuer") {

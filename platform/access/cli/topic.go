@@ -84,9 +84,6 @@ command fails and prints the mapping to add.`,
 				return fmt.Errorf("cannot create topic %q: %w", args[0], err)
 			}
 			a.warn(r.Msg.GetWarnings())
-			if err := checkTiered(tiering, r.Msg.GetTopic()); err != nil {
-				return err
-			}
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, r.Msg.GetTopic())
 			}
@@ -190,7 +187,7 @@ func kept(t *weirv1.Topic) string {
 	return strings.Join(limits, ", ")
 }
 
-// replicasOf says how many servers keep a topic; a server of an older version does not.
+// replicasOf returns the number of servers that store a topic, or an empty string if it is unknown.
 func replicasOf(m *weirv1.GetTopicResponse) string {
 	if m.GetReplicas() == 0 {
 		return ""
@@ -295,7 +292,7 @@ and permanently, even if a pipeline has not read them yet.`,
 				a.confirm("tiering: %s", text)
 			}
 			a.warn(answer.Msg.GetWarnings())
-			return checkTiered(r.Tiering, answer.Msg.GetTopic())
+			return nil
 		}),
 	}
 	f := cmd.Flags()

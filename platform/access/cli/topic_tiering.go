@@ -55,14 +55,6 @@ func (t *tieringFlags) request(cmd *cobra.Command) (*weirv1.Tiering, error) {
 	return nil, nil
 }
 
-// checkTiered rejects the response of an older server, which ignores the request for tiering.
-func checkTiered(requested *weirv1.Tiering, t *weirv1.Topic) error {
-	if requested != nil && t.GetTiering() == nil {
-		return fail(ExitRefused, fmt.Errorf("topic %s is not tiered, because the server does not support tiering", t.GetName()), "upgrade the server")
-	}
-	return nil
-}
-
 // describeTiering returns an empty string for nil.
 func describeTiering(t *weirv1.Tiering) string {
 	if t == nil {

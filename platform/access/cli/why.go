@@ -25,7 +25,7 @@ The command follows backpressure to the bottleneck and reports the task, partiti
 key involved, when the condition began and how to fix it. The most important cause is
 listed first.`,
 		Example: `  weir why flights
-  weir why flights -o json | jq -r '.causes[0].reason'`,
+  weir why flights -o json | jq -r '.causes[0].code'`,
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {

@@ -159,10 +159,10 @@ func some(names []string) string {
 
 // processors are those in use, of those that there are.
 func processors(w *weirv1.Worker) string {
-	if w.GetProcessors() == 0 {
+	if w.GetCpus() == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%.2f/%d", w.GetProcessorsUsed(), w.GetProcessors())
+	return fmt.Sprintf("%.2f/%d", w.GetCpusUsed(), w.GetCpus())
 }
 
 func memory(w *weirv1.Worker) string {

@@ -176,9 +176,7 @@ func (a *app) eachWorkflow(cmd *cobra.Command, c *clients, filter workflowFilter
 			return fmt.Errorf("list workflows: %w", err)
 		}
 		for _, w := range m.Msg.GetWorkflows() {
-			if w.GetFailure() != "" { // an older server ignores the filter
-				selected = append(selected, functions.Address{Type: w.GetType(), ID: w.GetId()})
-			}
+			selected = append(selected, functions.Address{Type: w.GetType(), ID: w.GetId()})
 		}
 		if m.Msg.GetMore() && len(selected) > 0 {
 			incomplete = fmt.Errorf("more than %d workflows match; run the command again for the others", len(selected))

@@ -27,7 +27,7 @@ func TestTheNumberOfWorkersMatchesTheDemandOfPipelines(t *testing.T) {
 	t.Parallel()
 	c := Shared.Shared(t)
 	namespace := c.Namespace(t)
-	c.Apply(t, namespace, c.Helm(t, namespace, "template", "--set", "workers.most=5"))
+	c.Apply(t, namespace, c.Helm(t, namespace, "template", "--set", "workers.maxReplicas=5"))
 	c.Apply(t, namespace, "{apiVersion: v1, kind: Pod, metadata: {name: weir-workers-a}, spec: {serviceAccountName: weir, containers: [{name: weir, image: weir}]}}")
 	keeper := c.as(t, namespace, "weir-keeper")
 	Until(t, "the role is in effect", func() bool {

@@ -12,8 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/encoding/protojson"
-
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/access/modulefile"
@@ -63,7 +61,7 @@ func Replay(ctx context.Context, file, module string, tell func(Replayed)) error
 		line, err := lines.ReadBytes('\n')
 		if line = bytes.TrimSpace(line); len(line) > 0 {
 			var m weirv1.RecordCallsResponse
-			if err := protojson.Unmarshal(line, &m); err != nil {
+			if err := decodeRecording(line, &m); err != nil {
 				return fmt.Errorf("%s:%d: invalid recorded call: %w", file, n, err)
 			}
 			for _, c := range m.GetCalls() {
@@ -134,12 +132,12 @@ func (r *replay) call(ctx context.Context, m *weirv1.RecordCallsResponse, c *wei
 	switch {
 	case errors.As(err, &trap):
 		out.Died = trap.Report()
-		if c.GetDied() == "" {
+		if c.GetTrap() == "" {
 			out.Differs = "the call crashed, but it succeeded in the recording"
 		}
 	case err != nil:
 		return out, err
-	case c.GetDied() != "":
+	case c.GetTrap() != "":
 		out.Differs = "the call succeeded, but it crashed in the recording"
 	default:
 		out.Differs = difference(c.GetAnswer(), answer)

@@ -123,7 +123,7 @@ func (c *session) told(r *weirv1.RunQueryResponse) {
 	for _, view := range r.GetIncomplete() {
 		c.notice("WARNING", warning, view.GetMessage()+"; run weir why "+view.GetPipeline())
 	}
-	if n := r.GetRefused(); n > 0 {
+	if n := r.GetRejectedRows(); n > 0 {
 		c.notice("WARNING", warning, fmt.Sprintf("%d input records were skipped; first error: %s", n, r.GetReason()))
 	}
 }

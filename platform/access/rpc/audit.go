@@ -182,7 +182,7 @@ func (h *auditHandler) ReadAudit(ctx context.Context, r *connect.Request[weirv1.
 
 func auditMessage(e audit.Entry) *weirv1.AuditEntry {
 	return &weirv1.AuditEntry{
-		Time: timestamppb.New(e.Time), Caller: e.Who, Who: e.Who, Role: e.Role, Method: e.Method, Namespace: e.Namespace, Target: e.Target,
+		Time: timestamppb.New(e.Time), Caller: e.Who, Role: e.Role, Method: e.Method, Namespace: e.Namespace, Target: e.Target,
 		Outcome: e.Outcome, Remote: e.Remote, ForwardedFor: e.ForwardedFor, Count: uint32(e.Count),
 	}
 }

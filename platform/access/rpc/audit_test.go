@@ -49,7 +49,7 @@ func TestWhoChangesWhatIsWrittenDownAndNothingElse(t *testing.T) {
 		for s.Receive() {
 			for _, e := range s.Msg().GetEntries() {
 				_, method, _ := strings.Cut(e.GetMethod(), "/")
-				lines = append(lines, fmt.Sprintf("%s %s %s/%s %s %d", e.GetWho(), method, e.GetNamespace(), e.GetTarget(), e.GetOutcome(), e.GetCount()))
+				lines = append(lines, fmt.Sprintf("%s %s %s/%s %s %d", e.GetCaller(), method, e.GetNamespace(), e.GetTarget(), e.GetOutcome(), e.GetCount()))
 				if e.GetRemote() == "" || e.GetTime() == nil {
 					t.Errorf("no place or time: %v", e)
 				}

@@ -129,8 +129,8 @@ func (s *sqlSummary) add(m *weirv1.RunQueryResponse) {
 	for _, r := range m.GetIncomplete() {
 		s.Incomplete = append(s.Incomplete, incompleteOf(r))
 	}
-	if s.Notes = append(s.Notes, m.GetNotes()...); m.GetRefused() > 0 {
-		s.Skipped, s.Reason = m.GetRefused(), m.GetReason()
+	if s.Notes = append(s.Notes, m.GetNotes()...); m.GetRejectedRows() > 0 {
+		s.Skipped, s.Reason = m.GetRejectedRows(), m.GetReason()
 	}
 }
 

@@ -111,12 +111,15 @@ func (h *systemHandler) deleteNamespace(ctx context.Context, r *weirv1.DeleteNam
 func (h *systemHandler) setNamespaceLimits(ctx context.Context, r *weirv1.SetNamespaceLimitsRequest) (*weirv1.SetNamespaceLimitsResponse, error) {
 	c := &catalog.SetLimits{At: time.Now().UnixMicro(), Namespace: r.GetName()}
 	if l := r.GetLimits(); l != nil {
-		h.resolveAliases(r.GetName(), l)
+		if len(l.ProtoReflect().GetUnknown()) > 0 {
+			return nil, problem.Hint(fmt.Errorf("cannot set limits for namespace %s: the request contains an unknown limit: %w", r.GetName(), catalog.ErrInvalid),
+				"use a client of the same version as the server")
+		}
 		if n := max(l.GetTopicBytes(), l.GetModuleBytes(), l.GetGuestMemory(), l.GetTotalMemory(), l.GetPipelineMemory(), l.GetQueryMemory()); n > math.MaxInt64 {
 			return nil, fmt.Errorf("cannot set limits for namespace %s: a limit of %d bytes is out of range: %w", r.GetName(), n, catalog.ErrInvalid)
 		}
 		c.Limits = catalog.LimitChange{Slots: as[int](l.Slots), Pipelines: as[int](l.Pipelines), Modules: as[int](l.Modules), ModuleBytes: as[int64](l.ModuleBytes),
-			GuestShare: as[int](l.GuestShare), GuestMemory: as[int64](l.GuestMemory)}
+			GuestShare: as[int](l.CpuMillicores), GuestMemory: as[int64](l.GuestMemory)}
 		h.limitMemory(c, l)
 		h.limitTopicsAndRequests(c, l)
 		if err := h.limitReach(c, l); err != nil {
@@ -135,25 +138,6 @@ func (h *systemHandler) setNamespaceLimits(ctx context.Context, r *weirv1.SetNam
 		return nil, fmt.Errorf("cannot set limits for namespace %s: the namespace was deleted concurrently: %w", r.GetName(), catalog.ErrConflict)
 	}
 	return &weirv1.SetNamespaceLimitsResponse{Namespace: namespaceMessage(state, n)}, nil
-}
-
-// resolveAliases stores the requested value of each field that has two names under the older name.
-func (h *systemHandler) resolveAliases(namespace string, l *weirv1.NamespaceLimits) {
-	var now catalog.Limits
-	if n, ok := h.deps.Node.View().Namespace(namespace); ok {
-		now = n.Limits
-	}
-	l.Folders = requested(l.Directories, l.Folders, now.Folders)
-	l.GuestShare = requested(l.CpuMillicores, l.GuestShare, uint32(now.Guests.Share))
-}
-
-// requested chooses between a field and its alias. A client that reads the limits, changes one of the two and sends
-// them back still has the current value in the other.
-func requested[T comparable](field, alias *T, current T) *T {
-	if field == nil || alias != nil && *field == current {
-		return alias
-	}
-	return field
 }
 
 func (h *systemHandler) limitMemory(c *catalog.SetLimits, l *weirv1.NamespaceLimits) {
@@ -188,10 +172,10 @@ func (h *systemHandler) limitReach(c *catalog.SetLimits, l *weirv1.NamespaceLimi
 	if l.Hosts != nil && l.GetHosts() != now.Hosts {
 		c.Limits.Hosts = l.Hosts
 	}
-	if l.Folders != nil && l.GetFolders() != now.Folders {
-		c.Limits.Folders = l.Folders
+	if l.Directories != nil && l.GetDirectories() != now.Folders {
+		c.Limits.Folders = l.Directories
 	}
-	if _, err := allowlist.Parse(c.Namespace, l.GetHosts(), l.GetFolders()); err != nil {
+	if _, err := allowlist.Parse(c.Namespace, l.GetHosts(), l.GetDirectories()); err != nil {
 		return fmt.Errorf("cannot set limits for namespace %s: %w: %w", c.Namespace, err, catalog.ErrInvalid)
 	}
 	return nil
@@ -207,7 +191,7 @@ func as[To, From int | int64 | uint32 | uint64](n *From) *To {
 
 func limitsMessage(l catalog.Limits) *weirv1.NamespaceLimits {
 	return &weirv1.NamespaceLimits{Slots: as[uint32](&l.Slots), Pipelines: as[uint32](&l.Pipelines), Modules: as[uint32](&l.Modules), ModuleBytes: as[uint64](&l.ModuleBytes),
-		GuestShare: as[uint32](&l.Guests.Share), GuestMemory: as[uint64](&l.Guests.MemoryBytes), Hosts: &l.Hosts, Folders: &l.Folders,
+		GuestMemory: as[uint64](&l.Guests.MemoryBytes), Hosts: &l.Hosts,
 		CpuMillicores: as[uint32](&l.Guests.Share), Directories: &l.Folders, TopicBytes: as[uint64](&l.TopicBytes), ReadTokenRequests: &l.ReadTokenRequests,
 		TotalMemory: as[uint64](&l.Memory.Total), PipelineMemory: as[uint64](&l.Memory.Pipeline), QueryMemory: as[uint64](&l.Memory.Query)}
 }
@@ -215,9 +199,9 @@ func limitsMessage(l catalog.Limits) *weirv1.NamespaceLimits {
 func namespaceMessage(state *catalog.State, n *catalog.Namespace) *weirv1.Namespace {
 	out := &weirv1.Namespace{Name: n.Name, Topics: length(state.Topics(n.Name)), Modules: length(state.Modules(n.Name)), Pipelines: length(state.Pipelines(n.Name)),
 		Limits: limitsMessage(n.Limits), Used: limitsMessage(state.Used(n.Name))}
-	out.Used.CpuMillicores, out.Used.GuestShare, out.Used.GuestMemory = nil, nil, nil // only workers know
+	out.Used.CpuMillicores, out.Used.GuestMemory = nil, nil // only workers know
 	out.Used.TotalMemory, out.Used.PipelineMemory, out.Used.QueryMemory = nil, nil, nil
-	out.Used.Hosts, out.Used.Directories, out.Used.Folders, out.Used.ReadTokenRequests = nil, nil, nil, nil
+	out.Used.Hosts, out.Used.Directories, out.Used.ReadTokenRequests = nil, nil, nil
 	out.Used.TopicBytes = new(uint64(state.TopicBytes(n.Name)))
 	if n.Created > 0 {
 		out.Created = timestamppb.New(time.UnixMicro(n.Created))

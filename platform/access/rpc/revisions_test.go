@@ -53,7 +53,7 @@ func TestRevisionsRecordTheirChangesAndRollBackWithTheirModules(t *testing.T) {
 	if back.GetRevision() != 1 || back.GetPipeline().GetRevision() != 3 || now.GetFile() != sums || now.GetStatus().GetPipeline().GetModules()[0] != first {
 		t.Fatalf("back is %v, now it is %v", back, now)
 	}
-	if _, list := w.revisions(t); list[0].GetAgain() != 1 {
+	if _, list := w.revisions(t); list[0].GetRollbackTo() != 1 {
 		t.Errorf("after going back: %v", list[0])
 	}
 	if same := call(t, w.pipeline.RollbackPipeline, &weirv1.RollbackPipelineRequest{Name: "sums", Revision: 1}); !same.GetUnchanged() || same.GetPipeline().GetRevision() != 3 {

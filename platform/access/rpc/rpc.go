@@ -111,7 +111,7 @@ func New(d Deps) http.Handler {
 	mux.Handle(weirv1connect.NewObserveServiceHandler(&observeHandler{d.Pipelines}, small...))
 	mux.Handle(weirv1connect.NewSavepointServiceHandler(&savepointHandler{d.Savepoints}, small...))
 	mux.Handle(weirv1connect.NewStateServiceHandler(&stateHandler{d.State}, small...))
-	mux.Handle(weirv1connect.NewSystemServiceHandler(&systemHandler{deps: d}, small...))
+	mux.Handle(weirv1connect.NewSystemServiceHandler(&systemHandler{deps: d}, append(slices.Clip(small), withStrictLimits)...))
 	mux.Handle(weirv1connect.NewSecretServiceHandler(&secretHandler{d.Node, d.Secrets}, small...))
 	mux.Handle(weirv1connect.NewBackupServiceHandler(&backupHandler{d.Backup}, small...))
 	mux.Handle(weirv1connect.NewTokenServiceHandler(&tokenHandler{d.Node, d.Secrets}, small...))

@@ -135,14 +135,14 @@ func TestANamespaceIsHeldToItsLimits(t *testing.T) {
 	if l, used := n.GetLimits(), n.GetUsed(); l.GetModules() != 1 || l.GetSlots() != 7 || l.GetModuleBytes() != 100 || l.GetPipelines() != 0 || used.GetModules() != 0 || used.GetModuleBytes() != 0 {
 		t.Errorf("limits %v, used %v", l, used)
 	}
-	refused(t, connect.CodeInvalidArgument, w.system.SetNamespaceLimits, &weirv1.SetNamespaceLimitsRequest{Name: "team", Limits: &weirv1.NamespaceLimits{GuestShare: new(uint32(7))}})
-	n = call(t, w.system.SetNamespaceLimits, &weirv1.SetNamespaceLimitsRequest{Name: "team", Limits: &weirv1.NamespaceLimits{GuestShare: new(uint32(500)), GuestMemory: new(uint64(1 << 27))}}).GetNamespace()
-	if l := n.GetLimits(); l.GetGuestShare() != 500 || l.GetGuestMemory() != 1<<27 || l.GetModules() != 1 || n.GetUsed().GuestMemory != nil {
+	refused(t, connect.CodeInvalidArgument, w.system.SetNamespaceLimits, &weirv1.SetNamespaceLimitsRequest{Name: "team", Limits: &weirv1.NamespaceLimits{CpuMillicores: new(uint32(7))}})
+	n = call(t, w.system.SetNamespaceLimits, &weirv1.SetNamespaceLimitsRequest{Name: "team", Limits: &weirv1.NamespaceLimits{CpuMillicores: new(uint32(500)), GuestMemory: new(uint64(1 << 27))}}).GetNamespace()
+	if l := n.GetLimits(); l.GetCpuMillicores() != 500 || l.GetGuestMemory() != 1<<27 || l.GetModules() != 1 || n.GetUsed().GuestMemory != nil {
 		t.Errorf("limits %v, used %v", l, n.GetUsed())
 	}
 	refused(t, connect.CodeInvalidArgument, w.system.SetNamespaceLimits, &weirv1.SetNamespaceLimitsRequest{Name: "team", Limits: &weirv1.NamespaceLimits{Hosts: new("http://x")}})
 	n = call(t, w.system.SetNamespaceLimits, &weirv1.SetNamespaceLimitsRequest{Name: "team", Limits: &weirv1.NamespaceLimits{Hosts: new("*.example.com")}}).GetNamespace()
-	if l := n.GetLimits(); l.GetHosts() != "*.example.com" || l.GetFolders() != "" || l.GetModules() != 1 || w.node.View().Settings.Level < catalog.LevelReach {
+	if l := n.GetLimits(); l.GetHosts() != "*.example.com" || l.GetDirectories() != "" || l.GetModules() != 1 || w.node.View().Settings.Level < catalog.LevelReach {
 		t.Errorf("limits %v at level %d", l, w.node.View().Settings.Level)
 	}
 	push := &catalog.PushModule{At: 1, Namespace: "team", Name: "flights", Digest: catalog.Digest{1}, Manifest: catalog.Digest{2}, SizeBytes: 101}

@@ -35,8 +35,7 @@ func (h *workerHandler) workers() []*weirv1.Worker {
 			Draining: w.Draining, Connected: connected[w.Epoch], Registered: timestamppb.New(time.UnixMicro(w.Registered)),
 		}
 		v := h.Desk.Vitals(w.Epoch)
-		m.ProcessorsUsed, m.Processors, m.MemoryBytes, m.MemoryLimitBytes = v.Used, uint32(v.Processors), uint64(v.MemoryBytes), uint64(v.LimitBytes)
-		m.CpusUsed, m.Cpus = m.ProcessorsUsed, m.Processors
+		m.CpusUsed, m.Cpus, m.MemoryBytes, m.MemoryLimitBytes = v.Used, uint32(v.Processors), uint64(v.MemoryBytes), uint64(v.LimitBytes)
 		byEpoch[w.Epoch] = m
 		out = append(out, m)
 	}
@@ -115,7 +114,7 @@ func (h *workerHandler) ListControllers(ctx context.Context, r *connect.Request[
 		leader, _ := h.Node.Leader()
 		out := &weirv1.ListControllersResponse{}
 		for _, m := range members {
-			c := &weirv1.ClusterController{Id: m.ID, RaftAddress: m.Address, Voter: m.Voter, Leader: m.ID == leader, Leads: m.ID == leader}
+			c := &weirv1.ClusterController{Id: m.ID, RaftAddress: m.Address, Voter: m.Voter, Leader: m.ID == leader}
 			if !m.Silent.IsZero() {
 				c.SilentSince = timestamppb.New(m.Silent)
 			}

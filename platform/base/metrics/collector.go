@@ -249,19 +249,16 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(functionSent, prometheus.CounterValue, float64(f.Sent))
 		out <- prometheus.MustNewConstMetric(functionCalls, prometheus.CounterValue, float64(f.Calls))
 		out <- prometheus.MustNewConstMetric(functionAnswers, prometheus.CounterValue, float64(f.Answers))
-		out <- prometheus.MustNewConstMetric(functionAnswersAlias, prometheus.CounterValue, float64(f.Answers))
 		out <- prometheus.MustNewConstMetric(functionLate, prometheus.CounterValue, float64(f.Timeouts))
 		out <- prometheus.MustNewConstMetric(functionWaiting, prometheus.GaugeValue, float64(f.Waiting))
 	}
 	if s.Log != nil {
 		out <- prometheus.MustNewConstMetric(logUnsynced, prometheus.GaugeValue, s.Log.UnsyncedSeconds)
-		out <- prometheus.MustNewConstMetric(logUnsyncedAlias, prometheus.GaugeValue, s.Log.UnsyncedSeconds)
 		refuses := 0.0
 		if s.Log.Refuses {
 			refuses = 1
 		}
 		out <- prometheus.MustNewConstMetric(logRefuses, prometheus.GaugeValue, refuses)
-		out <- prometheus.MustNewConstMetric(logRefusesAlias, prometheus.GaugeValue, refuses)
 	}
 	s.Blobs.collect(out)
 	for _, p := range s.Pipelines {
@@ -327,7 +324,6 @@ func (c *collector) pipeline(out chan<- prometheus.Metric, p *Pipeline) {
 		gauge(stateKeys, float64(o.StateKeys), labels...)
 		gauge(stateBytes, float64(o.StateBytes), labels...)
 		gauge(stateLeft, float64(o.StateLeft), labels...)
-		gauge(stateLeftAlias, float64(o.StateLeft), labels...)
 		if o.StateHits+o.StateMisses+o.StateDisk > 0 {
 			gauge(stateDisk, float64(o.StateDisk), labels...)
 			counter(stateHits, float64(o.StateHits), labels...)

@@ -128,11 +128,3 @@ var (
 	pipelineMemory  = desc("weir_pipeline_memory_reserved_bytes", "Memory that a pipeline has reserved in this process.", pipelineLabels)
 	pipelineShare   = desc("weir_pipeline_memory_limit_bytes", "Maximum memory that a pipeline can currently reserve in this process.", pipelineLabels)
 )
-
-// The names that earlier releases used. They are exported with the same values as the current names.
-var (
-	logRefusesAlias      = desc("weir_log_refuses", "An alias of weir_nats_disk_full.", nil)
-	logUnsyncedAlias     = desc("weir_log_unsynced_seconds", "An alias of weir_nats_unsynced_seconds.", nil)
-	stateLeftAlias       = desc("weir_operator_state_left_bytes", "An alias of weir_operator_restore_remaining_bytes.", operatorLabels)
-	functionAnswersAlias = desc("weir_function_answers_total", "An alias of weir_function_replies_total.", nil)
-)

@@ -22,27 +22,12 @@ type Answer struct {
 	Rows    [][]string
 }
 
-// formerColumns maps statements to a result column and the name that it had in release de01b096.
-var formerColumns = map[string][2]string{"FUNCTIONS": {"description", "what it gives"}, "SETTINGS": {"values", "what it takes"}}
-
-// repeatColumn appends a copy of a column under another name. The other columns keep their positions.
-func (a *Answer) repeatColumn(column, name string) {
-	at := slices.Index(a.Columns, column)
-	a.Columns = append(a.Columns, name)
-	for i, row := range a.Rows {
-		a.Rows[i] = append(row, row[at])
-	}
-}
-
 // look answers SHOW and DESCRIBE.
 func (r *reader) look(s *syntax.Look) *syntax.Error {
 	if err := r.answer(s); err != nil {
 		return err
 	}
 	a := r.script.Answer
-	if names, ok := formerColumns[s.What]; ok {
-		a.repeatColumn(names[0], names[1])
-	}
 	if s.Like == "" {
 		return nil
 	}

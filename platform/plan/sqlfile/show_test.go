@@ -1,7 +1,6 @@
 package sqlfile_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -62,21 +61,6 @@ func TestAllErrorsAreReportedWithPositions(t *testing.T) {
 	for _, want := range []string{"line 3, column 13: unknown table ordrs", "line 4, column 8: unknown column prise; did you mean", "line 5, column 17", "line 6, column 22: STATE_TTL refers to"} {
 		if !strings.Contains(strings.Join(got, "\n"), want) {
 			t.Errorf("want %q in\n%s", want, strings.Join(got, "\n"))
-		}
-	}
-}
-
-func TestRenamedColumnsAreRepeatedUnderTheirFormerNames(t *testing.T) {
-	for statement, c := range map[string]struct {
-		columns  []string
-		repeated int
-	}{
-		"SHOW FUNCTIONS LIKE 'abs'": {[]string{"function", "arguments", "description", "example", "what it gives"}, 2},
-		"SET":                       {[]string{"option", "values", "what it takes"}, 1},
-	} {
-		a := answer(t, statement)
-		if row := a.Rows[0]; !slices.Equal(a.Columns, c.columns) || len(row) != len(c.columns) || row[len(row)-1] != row[c.repeated] {
-			t.Errorf("%s: got the columns %q and the row %q", statement, a.Columns, row)
 		}
 	}
 }

@@ -307,7 +307,7 @@ func leading(ctx context.Context, c *e2e.Cluster) *e2e.Member {
 		}
 		for _, m := range r.Msg.GetControllers() {
 			for k, u := range c.URLs {
-				if m.GetLeads() && m.GetUrl() == u && c.Controllers[k].Up() {
+				if m.GetLeader() && m.GetUrl() == u && c.Controllers[k].Up() {
 					return c.Controllers[k]
 				}
 			}

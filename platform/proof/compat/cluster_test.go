@@ -37,7 +37,7 @@ func (c *mixed) leader() int {
 		if err == nil {
 			for _, m := range r.Msg.GetControllers() {
 				for i, url := range c.URLs {
-					if m.GetLeads() && m.GetUrl() == url && c.Controllers[i].Up() {
+					if m.GetLeader() && m.GetUrl() == url && c.Controllers[i].Up() {
 						return i
 					}
 				}

@@ -76,52 +76,6 @@ func (s surface) addCommands(helpOf helpFunc, words []string) {
 	}
 }
 
-// addAliases adds the released commands and flags that the CLI accepts although its help does not list them. The
-// default of a renamed flag counts as unchanged if a flag of the same command has that default.
-func (s surface) addAliases(helpOf helpFunc, released surface) {
-	for entry := range released {
-		if name, ok := strings.CutPrefix(entry, "command weir "); ok {
-			if words := strings.Fields(name); !s[entry] || released.hasFlags(name) && !s.hasFlags(name) {
-				s.addCommands(helpOf, words)
-			}
-		}
-	}
-	for entry := range released {
-		words := strings.Fields(entry)
-		if words[0] != "flag" || s[entry] {
-			continue
-		}
-		path, flag := words[2:len(words)-1], words[len(words)-1]
-		if out := helpOf(slices.Concat(path, []string{"--help", flag})...); strings.Contains(out, "needs an argument") || strings.Contains(out, "\nUsage:") {
-			s[entry] = true
-			s.addRenamedDefault(released, "default "+strings.Join(words[1:len(words)-1], " ")+" ", flag)
-		}
-	}
-}
-
-func (s surface) hasFlags(name string) bool {
-	for entry := range s {
-		if strings.HasPrefix(entry, "flag weir "+name+" -") {
-			return true
-		}
-	}
-	return false
-}
-
-func (s surface) addRenamedDefault(released surface, prefix, flag string) {
-	for entry := range released {
-		value, ok := strings.CutPrefix(entry, prefix+flag+" ")
-		if !ok {
-			continue
-		}
-		for now := range s {
-			if strings.HasPrefix(now, prefix+"--") && strings.HasSuffix(now, " "+value) {
-				s[entry] = true
-			}
-		}
-	}
-}
-
 const probeTable = "CREATE TEMPORARY TABLE t (n INT) WITH ('connector' = 'datagen', 'number-of-rows' = '1'); "
 
 // metadataStatements are the statements whose result columns are defined by Weir rather than by the query.
@@ -171,17 +125,17 @@ func (s surface) addConnector(t *testing.T, description string) {
 	type direction struct {
 		Options []struct {
 			Name, Default string
-			Also          []string
+			Aliases       []string
 			Choices       []struct{ Name string }
 		}
 	}
 	var c struct {
 		Name         string
-		Also         []string
+		Aliases      []string
 		Source, Sink json.RawMessage // false if the connector lacks the direction
 	}
 	must(t, json.Unmarshal([]byte(description), &c))
-	for _, name := range append(c.Also, c.Name) {
+	for _, name := range append(c.Aliases, c.Name) {
 		s.add("connector", name)
 	}
 	for role, text := range map[string]json.RawMessage{"source": c.Source, "sink": c.Sink} {
@@ -190,7 +144,7 @@ func (s surface) addConnector(t *testing.T, description string) {
 			must(t, json.Unmarshal(text, &d))
 		}
 		for _, o := range d.Options {
-			for _, name := range append(o.Also, o.Name) {
+			for _, name := range append(o.Aliases, o.Name) {
 				option := "connector-option " + c.Name + " " + role + " " + name
 				if s.add(option); o.Default != "" {
 					s.add(option, "defaults to", o.Default)

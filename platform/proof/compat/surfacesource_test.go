@@ -132,9 +132,9 @@ var sourceNames = []struct {
 	files       []string
 	owner, name string
 }{
-	{"metric", []string{"platform/metrics/*.go", "platform/base/metrics/*.go"}, "", `"(weir_[a-z_]+)"`},
-	{"json", []string{"platform/cli/*.go", "platform/rpc/*.go", "platform/access/cli/*.go", "platform/access/rpc/*.go"}, "", "`json:\"(\\w+)"},
-	{"pipeline-file", []string{"platform/planner/pipelinefile/*.go", "platform/plan/planner/pipelinefile/*.go", "platform/plan/pipelinefile/*.go"}, "", `"(\w+)":\s+func\(\w+ \*yaml\.Node`},
+	{"metric", []string{"platform/base/metrics/*.go"}, "", `"(weir_[a-z_]+)"`},
+	{"json", []string{"platform/access/cli/*.go", "platform/access/rpc/*.go"}, "", "`json:\"(\\w+)"},
+	{"pipeline-file", []string{"platform/plan/pipelinefile/*.go"}, "", `"(\w+)":\s+func\(\w+ \*yaml\.Node`},
 	{"python", []string{"sdk/python/src/weir/__init__.py", "sdk/python/src/weir/testing.py"}, "", `(?:^__all__ = \[|^   |,) ?"([A-Za-z]\w*)"`},
 	{"python", []string{"sdk/python/src/weir/client.py"}, "", `^(?:class|def) ([A-Za-z]\w*)`},
 	{"python", []string{"sdk/python/src/weir/*.py"}, `^class ([A-Z]\w*)`, `^    (?:async )?def ([a-z]\w*)`},

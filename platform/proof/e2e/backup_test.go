@@ -94,7 +94,7 @@ func (w *world) beyond(t *testing.T, stream string, rows int) {
 
 // restored is what a restore answers.
 type restored struct {
-	Entries []struct{ Kind, Name, Done string }
+	Entries []struct{ Kind, Name, Outcome string }
 	Resume  []struct {
 		Name string
 		Lost []string
@@ -112,7 +112,7 @@ func (w *world) restore(t *testing.T, args ...string) (out restored) {
 
 func (r *restored) topics(done string) (n int) {
 	for _, e := range r.Entries {
-		if e.Kind == "topic" && e.Done == done {
+		if e.Kind == "topic" && e.Outcome == done {
 			n++
 		}
 	}
@@ -154,7 +154,7 @@ func TestAClusterMovesByItsBackupUnderTraffic(t *testing.T) {
 		moved := over(t, log)
 		done := moved.restore(t, move)
 		// Nothing was refused, so the two topics of dead letters have no streams.
-		if done.topics("bound") != len(done.Entries)-1-1-2-2-2 || done.topics("empty") != 2 || len(done.Resume) != 2 || len(done.Warnings) != 0 {
+		if done.topics("attached") != len(done.Entries)-1-1-2-2-2 || done.topics("empty") != 2 || len(done.Resume) != 2 || len(done.Warnings) != 0 {
 			t.Errorf("restored %+v", done)
 		}
 		for _, p := range done.Resume {
@@ -215,7 +215,7 @@ func TestAClusterMovesByItsBackupUnderTraffic(t *testing.T) {
 	t.Run("another NATS: topics are empty, state goes on at their first record if that is asked for", func(t *testing.T) {
 		there := alone(t)
 		dry := there.restore(t, nightly, "--dry-run")
-		if len(dry.Resume) != 2 || len(dry.Resume[0].Lost) != 1 || !strings.HasPrefix(dry.Resume[0].Lost[0], "4 partitions") || dry.topics("bound") != 0 {
+		if len(dry.Resume) != 2 || len(dry.Resume[0].Lost) != 1 || !strings.HasPrefix(dry.Resume[0].Lost[0], "4 partitions") || dry.topics("attached") != 0 {
 			t.Errorf("a dry run says %+v", dry)
 		}
 		there.restore(t, nightly, "--positions", "start")

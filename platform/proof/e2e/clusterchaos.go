@@ -246,7 +246,7 @@ func (c *clusterChaos) leader(ctx context.Context) *Member {
 		}
 		for _, m := range r.Msg.GetControllers() {
 			for i, u := range c.cluster.URLs {
-				if m.GetLeads() && m.GetUrl() == u {
+				if m.GetLeader() && m.GetUrl() == u {
 					return c.cluster.Controllers[i]
 				}
 			}

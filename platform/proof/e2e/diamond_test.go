@@ -173,7 +173,7 @@ func runDiamond(t *testing.T, client *Client, kills int, kill func(*rand.Rand)) 
 }
 
 func TestADiamondOfViewsIsCorrectThroughKills(t *testing.T) {
-	w, kills := alone(t, "--log-max-bytes", "1GiB"), 3
+	w, kills := alone(t, "--nats-max-bytes", "1GiB"), 3
 	if os.Getenv("WEIR_TEST_SIZE") == "full" {
 		kills = 20
 	}

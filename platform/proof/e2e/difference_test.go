@@ -16,7 +16,7 @@ import (
 func TestADifferenceIsWrittenOnceThroughAKill(t *testing.T) {
 	for _, place := range []string{failpoint.WayMade, failpoint.NameTaken, failpoint.DifferenceEmitted} {
 		t.Run(place, func(t *testing.T) {
-			w := alone(t, "--log-max-bytes", "1GiB")
+			w := alone(t, "--nats-max-bytes", "1GiB")
 			w.topic(t, "numbers", 3)
 			w.topic(t, "sums", 2)
 			const sums = "CREATE TABLE sums (k BIGINT, total BIGINT) WITH ('connector' = 'topic', 'topic' = 'sums', 'format' = 'changelog-json');\n"

@@ -61,15 +61,15 @@ func (r *ruled) weir(controller int, args ...string) string {
 func (r *ruled) leader() int {
 	r.t.Helper()
 	var all []struct {
-		Raft  string `json:"raft_address"`
-		Leads bool
+		Raft   string `json:"raft_address"`
+		Leader bool
 	}
 	if err := json.Unmarshal([]byte(r.weir(0, "controller", "list", "-o", "json")), &all); err != nil {
 		r.t.Fatal(err)
 	}
 	for _, c := range all {
 		for i, m := range r.Controllers {
-			if c.Leads && m.Flag("--raft-listen") == c.Raft {
+			if c.Leader && m.Flag("--raft-listen") == c.Raft {
 				return i
 			}
 		}

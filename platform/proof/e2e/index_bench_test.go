@@ -34,7 +34,7 @@ func BenchmarkIndex(b *testing.B) {
 	orders := fmt.Sprintf("SELECT id, MOD(id, %d) AS customer, id * 1000 AS placed, 'item ' || CAST(id AS VARCHAR(20)) AS item", customers)
 	address, err := freeAddress()
 	must(err)
-	w, err := open(b.Context(), b.TempDir(), "--postgres", address, "--log-max-bytes", "1GiB")
+	w, err := open(b.Context(), b.TempDir(), "--postgres", address, "--nats-max-bytes", "1GiB")
 	must(err)
 	defer func() { must(w.close()) }()
 	_, err = w.client.Apply(b.Context(), fmt.Sprintf(`SET 'pipeline.name' = 'orders';

@@ -65,7 +65,7 @@ func TestANamespaceIsRefusedMemoryOfGuestsBeyondItsLimit(t *testing.T) {
 	weir("topic", "create", "in", "--partitions", "1")
 	weir("topic", "create", "out", "--partitions", "1")
 	weir("module", "push", built.count)
-	weir("namespace", "limit", "default", "--memory", "100MiB", "--guest-time", "0.5")
+	weir("namespace", "limit", "default", "--memory", "100MiB", "--cpu", "0.5")
 	apply := func(name string) {
 		t.Helper()
 		file := filepath.Join(t.TempDir(), "p.yaml")

@@ -45,7 +45,7 @@ func BenchmarkLookups(b *testing.B) {
 	}
 	address, err := freeAddress()
 	must(err)
-	w, err := open(b.Context(), b.TempDir(), "--postgres", address, "--log-max-bytes", "1GiB")
+	w, err := open(b.Context(), b.TempDir(), "--postgres", address, "--nats-max-bytes", "1GiB")
 	must(err)
 	defer func() { must(w.close()) }()
 	postgres := postgrestest.Shared(b)

@@ -92,8 +92,8 @@ func TestAClusterOverTLSRunsAPipelineOnAllItsWorkersThroughAChangeOfLeader(t *te
 	s := secureCluster(t)
 	// The followers have reported their URLs to the leader.
 	type controller struct {
-		URL   string
-		Leads bool
+		URL    string
+		Leader bool
 	}
 	var known []controller
 	for ctx := within(t, patience); len(known) != 3; {
@@ -171,7 +171,7 @@ sinks:
 	next := 0
 	for i, url := range s.URLs {
 		for _, c := range known {
-			if c.URL == url && c.Leads {
+			if c.URL == url && c.Leader {
 				s.Controllers[i].Kill()
 				next = (i + 1) % len(s.URLs)
 			}

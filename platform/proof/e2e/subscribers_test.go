@@ -89,7 +89,7 @@ func TestSubscribersAndReadersFollowAView(t *testing.T) {
 	}
 	setup, err := NewSetup(built.binary, t.TempDir())
 	must(err)
-	setup.Args = []string{"--role", "controller,gateway", "--auth", "on", "--log-max-bytes", "1GiB"}
+	setup.Args = []string{"--role", "controller,gateway", "--auth", "on", "--nats-max-bytes", "1GiB"}
 	w := &world{setup: setup}
 	w.process, err = setup.Start(t.Context())
 	must(err)

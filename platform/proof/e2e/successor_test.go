@@ -16,7 +16,7 @@ import (
 // A view whose query has changed is backfilled next to the old one. The server is killed right after the names are
 // swapped. At any time, a query returns the whole old view or the whole new one, and the new one covers all records.
 func TestAViewBackfillCutsOverThroughAKill(t *testing.T) {
-	w := alone(t, "--log-max-bytes", "1GiB")
+	w := alone(t, "--nats-max-bytes", "1GiB")
 	w.topic(t, "sales", 4)
 	const file = "SET 'pipeline.name' = 'sales'; SET 'parallelism.default' = '2'; SET 'execution.checkpointing.interval' = '50 ms';\n" +
 		"CREATE TABLE sales (city STRING, amount BIGINT) WITH ('connector' = 'topic', 'topic' = 'sales', 'format' = 'json');\n" +
@@ -64,7 +64,7 @@ func TestAViewBackfillCutsOverThroughAKill(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p := r.Msg.GetPipeline(); p.GetName() != "sales-next" || p.GetSucceeds() != "sales" || !slices.Equal(r.Msg.GetDiff().GetBeginsEmpty(), []string{"view revenue"}) {
+	if p := r.Msg.GetPipeline(); p.GetName() != "sales-next" || p.GetReplaces() != "sales" || !slices.Equal(r.Msg.GetDiff().GetStartsEmpty(), []string{"view revenue"}) {
 		t.Errorf("what was made: %v", r.Msg)
 	}
 	select {
@@ -113,7 +113,7 @@ func TestReadersOfABackfilledTopicContinue(t *testing.T) {
 }
 
 func builtAnew(t *testing.T, place string) {
-	w := alone(t, "--log-max-bytes", "1GiB")
+	w := alone(t, "--nats-max-bytes", "1GiB")
 	for _, topic := range []string{"numbers", "signed", "copies"} {
 		w.topic(t, topic, 3)
 	}
@@ -161,7 +161,7 @@ func builtAnew(t *testing.T, place string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p := r.Msg.GetPipeline(); p.GetSucceeds() != "signs" {
+	if p := r.Msg.GetPipeline(); p.GetReplaces() != "signs" {
 		t.Fatalf("what was made: %v", r.Msg)
 	}
 	publish()

@@ -39,7 +39,7 @@ func (w *world) ask(t *testing.T, sql string) []string {
 // The example's views match a model, although the server is killed while it works and the parallelism changes each
 // time. The views are consistent with each other at every read.
 func TestViewsAreCorrectThroughKillsAndRescaling(t *testing.T) {
-	w := alone(t, "--log-max-bytes", "1GiB")
+	w := alone(t, "--nats-max-bytes", "1GiB")
 	root, err := Root()
 	if err != nil {
 		t.Fatal(err)

@@ -33,7 +33,7 @@ func (s *sender) message(m *weirv1.CreateBackupResponse) error {
 // doing tells who waits what is under way. A caller that is gone is found by the next piece.
 func (s *sender) doing(text string, args ...any) {
 	text = fmt.Sprintf(text, args...)
-	_ = s.message(&weirv1.CreateBackupResponse{Progress: text, Doing: text})
+	_ = s.message(&weirv1.CreateBackupResponse{Progress: text})
 }
 
 // Create makes a backup and sends it, piece by piece.

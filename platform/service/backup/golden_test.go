@@ -132,7 +132,7 @@ func TestTheBackupOfTheFirstVersionIsRestoredForEver(t *testing.T) {
 	c.holds("backup restore "+golden+" --dry-run", "topic default visits empty", "pipeline team second created")
 	c.untouched()
 	var done struct {
-		Entries []struct{ Kind, Name, Done string }
+		Entries []struct{ Kind, Name, Outcome string }
 		Resume  []struct {
 			Namespace, Name, UID, Savepoint string
 			Lost                            []string

@@ -14,15 +14,12 @@ import (
 
 // What was done with an entry, in words of the API.
 const (
-	doneMade    = "made"
-	doneBound   = "bound" // to a stream that was there
-	doneEmpty   = "empty" // with a new stream
-	doneThere   = "there already"
-	doneLeftOut = "left out"
+	doneMade    = "created"
+	doneBound   = "attached" // to a stream that was there
+	doneEmpty   = "empty"    // with a new stream
+	doneThere   = "exists"
+	doneLeftOut = "skipped"
 )
-
-// outcomes maps the released values of RestoredEntry.done to those of RestoredEntry.outcome.
-var outcomes = map[string]string{doneMade: "created", doneBound: "attached", doneEmpty: "empty", doneThere: "exists", doneLeftOut: "skipped"}
 
 // step is one entry of the backup on its way into the catalog.
 type step struct {
@@ -94,7 +91,7 @@ func (r *restoring) plan(ctx context.Context) (*plan, error) {
 }
 
 func (p *plan) add(kind, namespace, name, done string, s step) *step {
-	s.entry = &weirv1.RestoredEntry{Kind: kind, Namespace: namespace, Name: name, Outcome: outcomes[done], Done: done}
+	s.entry = &weirv1.RestoredEntry{Kind: kind, Namespace: namespace, Name: name, Outcome: done}
 	p.steps = append(p.steps, &s)
 	return &s
 }

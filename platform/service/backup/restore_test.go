@@ -24,7 +24,7 @@ func TestAStreamThatWasMadeAnewSinceTheBackupIsBoundAndPositionsInItAreLost(t *t
 	first.holds("topic info totals -o json", `"incarnation": 8`) // by namespace and name: first-dead-letters is 7
 	second := freshWith(t, server.Options{SecretsKeyFile: goldenKey, NATSURL: "nats://" + address})
 	var done struct {
-		Entries []struct{ Kind, Name, Done, Note string }
+		Entries []struct{ Kind, Name, Outcome, Note string }
 		Resume  []struct{ Lost []string }
 	}
 	if err := json.Unmarshal([]byte(second.must("backup", "restore", golden, "-o", "json")), &done); err != nil {
@@ -32,7 +32,7 @@ func TestAStreamThatWasMadeAnewSinceTheBackupIsBoundAndPositionsInItAreLost(t *t
 	}
 	bound := 0
 	for _, e := range done.Entries {
-		if e.Kind == "topic" && e.Done == "bound" && strings.Contains(e.Note, "recreated after the backup") {
+		if e.Kind == "topic" && e.Outcome == "attached" && strings.Contains(e.Note, "recreated after the backup") {
 			bound++
 		}
 	}
@@ -78,14 +78,14 @@ func TestARestoreThatFailsInTheMiddleGoesOnWhenItIsSaidAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	var done struct {
-		Entries []struct{ Kind, Name, Done string }
+		Entries []struct{ Kind, Name, Outcome string }
 	}
 	if err := json.Unmarshal([]byte(c.must("backup", "restore", golden, "-o", "json")), &done); err != nil {
 		t.Fatal(err)
 	}
 	for i, e := range done.Entries {
-		if there := e.Done == "there already"; there != (i <= 9) { // the entry of the topic that failed stands too
-			t.Errorf("entry %d, %s %s, is %s", i, e.Kind, e.Name, e.Done)
+		if there := e.Outcome == "exists"; there != (i <= 9) { // the entry of the topic that failed stands too
+			t.Errorf("entry %d, %s %s, is %s", i, e.Kind, e.Name, e.Outcome)
 		}
 	}
 	c.holds("topic info visits -o json", `"partitions": 2`)

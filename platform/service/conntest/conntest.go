@@ -69,9 +69,6 @@ func (s *Service) Run(ctx context.Context, r *weirv1.TryConnectorsRequest) (*wei
 		}
 	}
 	all.Wait()
-	for _, t := range out.Trials {
-		t.Target, t.Result = t.At, t.Saw
-	}
 	return out, nil
 }
 
@@ -128,7 +125,7 @@ func (s *Service) trial(o *jobgraph.Operator) *trial {
 	default:
 		return nil
 	}
-	t.said.Connector, t.said.At = c.Name, placeOf(spec, t.Options)
+	t.said.Connector, t.said.Target = c.Name, placeOf(spec, t.Options)
 	t.log = &listener{next: t.env.Log}
 	t.env.Log = t.log.logger()
 	return t
@@ -178,9 +175,9 @@ func (t *trial) reach(ctx context.Context) error {
 		return err
 	}
 	defer s.Close()
-	t.said.Saw = "writable"
+	t.said.Result = "writable"
 	if s, ok := s.(connector.ConnectionTester); ok {
-		t.said.Saw, err = s.Try(ctx)
+		t.said.Result, err = s.Try(ctx)
 		return err
 	}
 	w, err := s.Open(ctx, connector.WriterID{Pipeline: "trial", Sink: t.operator.ID})
@@ -219,6 +216,6 @@ func (t *trial) question(ctx context.Context) error {
 	if found != nil {
 		found.Release()
 	}
-	t.said.Saw = "lookup succeeded"
+	t.said.Result = "lookup succeeded"
 	return err
 }

@@ -90,7 +90,7 @@ func TestConnectionTestsWriteNothing(t *testing.T) {
 			t.Fatalf("%s: %v %v", c.operator.ID, r, err)
 		}
 		got := r.GetTrials()[0]
-		if !strings.Contains(got.GetSaw(), c.saw) || !strings.Contains(got.GetProblem(), c.err) || strings.Contains(got.GetProblem(), "trying again") || (got.GetProblem() == "") != (c.err == "") || len(got.GetRows()) != c.rows {
+		if !strings.Contains(got.GetResult(), c.saw) || !strings.Contains(got.GetProblem(), c.err) || strings.Contains(got.GetProblem(), "trying again") || (got.GetProblem() == "") != (c.err == "") || len(got.GetRows()) != c.rows {
 			t.Errorf("%s: %v", c.operator.ID, got)
 		}
 	}

@@ -54,14 +54,14 @@ func (t *trial) read(ctx context.Context) error {
 	case err != nil:
 		return err
 	case n == 0:
-		t.said.Saw = "connected; no records are available yet"
+		t.said.Result = "connected; no records are available yet"
 	case n == 1:
-		t.said.Saw = "a record was read"
+		t.said.Result = "a record was read"
 	default:
-		t.said.Saw = fmt.Sprintf("%d records were read", n)
+		t.said.Result = fmt.Sprintf("%d records were read", n)
 	}
 	if names := slices.Sorted(maps.Keys(t.lacking)); len(t.said.Rows) > 0 && len(names) > 0 { // usually misspelled columns
-		t.said.Saw += ", without a value for " + strings.Join(names, ", ")
+		t.said.Result += ", without a value for " + strings.Join(names, ", ")
 	}
 	return nil
 }

@@ -92,7 +92,7 @@ func (g *Gateway) quarantineOf(ctx context.Context, p *catalog.Pipeline, operato
 		}
 		out.Functions = append(out.Functions, &weirv1.QuarantinedFunction{
 			Type: key[0], Id: key[1], Pipeline: p.Name, Reason: q.Reason, Since: timestamppb.New(time.UnixMicro(q.SinceMicros)),
-			Attempts: uint32(q.Tries), Tries: uint32(q.Tries),
+			Attempts: uint32(q.Tries),
 		})
 		return nil
 	}

@@ -44,7 +44,7 @@ func followsLoad(l *catalog.Load) *weirv1.FollowedLoad {
 	if l == nil {
 		return nil
 	}
-	return &weirv1.FollowedLoad{Min: uint32(l.Least), Max: uint32(l.Most), Least: uint32(l.Least), Most: uint32(l.Most), Since: Timestamp(l.Since), Cause: l.Cause}
+	return &weirv1.FollowedLoad{Min: uint32(l.Least), Max: uint32(l.Most), Since: Timestamp(l.Since), Cause: l.Cause}
 }
 
 // DetailTimeout limits how long a status or a list waits for the details that come from the object store and from NATS.
@@ -236,7 +236,7 @@ func (s *Service) Describe(state *catalog.State, p *catalog.Pipeline) *weirv1.Pi
 	out := &weirv1.Pipeline{
 		Namespace: p.Namespace, Name: p.Name, Uid: p.UID, Revision: p.Current.Shown(p.Current.Number), Desired: string(p.Desired), State: string(p.Shown()),
 		Attempt: p.Job.Attempt, Parallelism: uint32(p.Current.Slots()), Created: Timestamp(p.Created), Updated: Timestamp(p.Current.Applied),
-		Restarts: p.Job.Restarts, RunningRevision: p.Current.Shown(p.Job.Revision), Follows: followsLoad(p.Current.Load), FileParallelism: uint32(p.Current.Slots()),
+		Restarts: p.Job.Restarts, RunningRevision: p.Current.Shown(p.Job.Revision), Autoscaling: followsLoad(p.Current.Load), FileParallelism: uint32(p.Current.Slots()),
 	}
 	switch {
 	case p.Job.State.Active():
@@ -247,10 +247,9 @@ func (s *Service) Describe(state *catalog.State, p *catalog.Pipeline) *weirv1.Pi
 	if r := &p.Current; r.Canary != 0 {
 		out.Canary = &weirv1.Canary{Share: uint32(r.Canary), Since: Timestamp(r.Applied), Others: r.Before}
 	}
-	out.Autoscaling = out.Follows
 	if p.Succeeds != nil {
 		if old, ok := state.Pipeline(p.Succeeds.UID); ok {
-			out.Replaces, out.Succeeds = old.Name, old.Name
+			out.Replaces = old.Name
 		}
 	}
 	if p.Current.FileSlots != 0 {

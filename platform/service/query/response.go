@@ -82,7 +82,7 @@ func (a *answers) finish(send Send) error {
 	if a.refused == 0 {
 		return nil
 	}
-	return send(&weirv1.RunQueryResponse{RejectedRows: a.refused, Refused: a.refused, Reason: a.reason})
+	return send(&weirv1.RunQueryResponse{RejectedRows: a.refused, Reason: a.reason})
 }
 
 // answer is the sink of a query, or that of its dead letters, which are counted.

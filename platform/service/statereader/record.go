@@ -137,7 +137,7 @@ func runsFunction(g *jobgraph.Graph, t *target) error {
 func recordedMessage(r *operator.Recorded) *weirv1.RecordCallsResponse {
 	out := &weirv1.RecordCallsResponse{Function: r.Function, Module: r.Module, Config: string(r.Config), Dropped: uint64(r.Dropped)}
 	for _, c := range r.Calls {
-		m := &weirv1.RecordedCall{Time: timestamppb.New(time.UnixMicro(c.Micros)), Seed: c.Seed, Entropy: c.Entropy, Causes: uint32(c.Rows), Call: c.Call, Answer: c.Answer, Trap: c.Died, Died: c.Died}
+		m := &weirv1.RecordedCall{Time: timestamppb.New(time.UnixMicro(c.Micros)), Seed: c.Seed, Entropy: c.Entropy, Causes: uint32(c.Rows), Call: c.Call, Answer: c.Answer, Trap: c.Died}
 		for _, read := range c.Reads {
 			m.Reads = append(m.Reads, &weirv1.RecordedRead{Result: read.Result, Bytes: read.Bytes})
 		}

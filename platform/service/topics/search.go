@@ -240,9 +240,9 @@ func (l *search) has(text []byte) bool {
 }
 
 func (l *search) answer() *weirv1.SearchResponse {
-	out := &weirv1.SearchResponse{Records: l.found, Before: l.before, BeforeRow: l.row, Scanned: uint64(l.looked), Looked: uint64(l.looked)}
+	out := &weirv1.SearchResponse{Records: l.found, Before: l.before, BeforeRow: l.row, Scanned: uint64(l.looked)}
 	if !l.backTo.IsZero() {
-		out.OldestScanned, out.BackTo = timestamppb.New(l.backTo), timestamppb.New(l.backTo)
+		out.OldestScanned = timestamppb.New(l.backTo)
 	}
 	return out
 }

@@ -33,11 +33,11 @@ export function Audit() {
         {(l) => (
           <Table
             caption="Audit log"
-            rows={l.filter((e) => has(`${e.who} ${e.method} ${e.namespace} ${e.target} ${e.outcome}`, wanted)).slice(0, shown)}
-            rowKey={(e) => `${e.time?.seconds}.${e.time?.nanos} ${e.who} ${e.method} ${e.target}`}
+            rows={l.filter((e) => has(`${e.caller} ${e.method} ${e.namespace} ${e.target} ${e.outcome}`, wanted)).slice(0, shown)}
+            rowKey={(e) => `${e.time?.seconds}.${e.time?.nanos} ${e.caller} ${e.method} ${e.target}`}
             columns={[
               { name: 'Time', cell: (e) => moment(e.time) },
-              { name: 'Caller', cell: (e) => e.who || 'unknown' },
+              { name: 'Caller', cell: (e) => e.caller || 'unknown' },
               { name: 'Action', cell: (e) => `${e.method}${e.count > 1 ? ` × ${e.count}` : ''}` },
               { name: 'Target', cell: (e) => [e.namespace, e.target].filter(Boolean).join('/') },
               { name: 'Outcome', cell: (e) => <span className={e.outcome === 'ok' ? 'good' : 'bad'}>{e.outcome}</span> },

@@ -1,7 +1,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { NamespaceLimits, NamespaceLimitsSchema } from '../api/gen/weir/v1/system_pb'
 
-type Name = 'slots' | 'pipelines' | 'modules' | 'moduleBytes' | 'guestShare' | 'guestMemory' | 'totalMemory' | 'pipelineMemory' | 'queryMemory' | 'hosts' | 'folders'
+type Name = 'slots' | 'pipelines' | 'modules' | 'moduleBytes' | 'cpuMillicores' | 'guestMemory' | 'totalMemory' | 'pipelineMemory' | 'queryMemory' | 'hosts' | 'directories'
 
 interface Field {
   name: Name
@@ -19,13 +19,13 @@ export const limitFields: readonly Field[] = [
   { name: 'pipelines', shown: 'Pipelines' },
   { name: 'modules', shown: 'Modules' },
   { name: 'moduleBytes', shown: 'Module storage (MiB)', unit: mib },
-  { name: 'guestShare', shown: 'Function CPU (cores per worker)', unit: 1000 },
+  { name: 'cpuMillicores', shown: 'Function CPU (cores per worker)', unit: 1000 },
   { name: 'guestMemory', shown: 'Function memory (MiB per worker)', unit: mib },
   { name: 'totalMemory', shown: 'Total memory (MiB per worker)', unit: mib },
   { name: 'pipelineMemory', shown: 'Memory per pipeline (MiB per worker)', unit: mib },
   { name: 'queryMemory', shown: 'Memory per query (MiB)', unit: mib },
   { name: 'hosts', shown: 'Allowed hosts', text: '*.example.com, 10.0.0.0/8' },
-  { name: 'folders', shown: 'Allowed directories', text: '/data/team-a' },
+  { name: 'directories', shown: 'Allowed directories', text: '/data/team-a' },
 ]
 
 /** written formats limits as the values of the form's fields. */
@@ -42,12 +42,12 @@ export function limitsOf(typed: Partial<Record<Name, string>>): MessageInitShape
     pipelines: number('pipelines'),
     modules: number('modules'),
     moduleBytes: BigInt(number('moduleBytes')),
-    guestShare: number('guestShare'),
+    cpuMillicores: number('cpuMillicores'),
     guestMemory: BigInt(number('guestMemory')),
     totalMemory: BigInt(number('totalMemory')),
     pipelineMemory: BigInt(number('pipelineMemory')),
     queryMemory: BigInt(number('queryMemory')),
     hosts: typed.hosts?.trim() ?? '',
-    folders: typed.folders?.trim() ?? '',
+    directories: typed.directories?.trim() ?? '',
   }
 }

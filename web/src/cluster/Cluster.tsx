@@ -40,7 +40,7 @@ export default function Cluster() {
             rowKey={(x) => x.id}
             columns={[
               { name: 'Controller', cell: (x) => x.id },
-              { name: 'State', cell: (x) => (x.silentSince ? <span className="state bad">unreachable, last seen {ago(x.silentSince)}</span> : <span className="state good">{x.leads ? 'leader' : x.voter ? 'follower' : 'non-voter'}</span>) },
+              { name: 'State', cell: (x) => (x.silentSince ? <span className="state bad">unreachable, last seen {ago(x.silentSince)}</span> : <span className="state good">{x.leader ? 'leader' : x.voter ? 'follower' : 'non-voter'}</span>) },
               { name: 'Address', className: 'second', cell: (x) => x.url },
               { name: 'Version', cell: (x) => x.version },
             ]}

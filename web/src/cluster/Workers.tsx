@@ -24,7 +24,7 @@ export function Workers({ list }: { list: Worker[] }) {
         { name: 'Worker', opens: true, cell: (x) => x.id },
         { name: 'State', width: '124px', className: 'state-column', cell: (x) => <span className={`state ${x.connected ? (x.draining ? 'hot' : 'good') : 'bad'}`}>{x.connected ? (x.draining ? 'draining' : 'connected') : x.lost ? 'lost' : 'unreachable'}</span> },
         { name: 'Slots', width: '172px', className: 'part', cell: (x) => <Part used={x.used} of={x.slots} said={`${x.used} of ${x.slots}`} /> },
-        { name: 'CPU', width: '172px', className: 'second', cell: (x) => x.processors > 0 && <Part used={x.processorsUsed} of={x.processors} said={`${x.processorsUsed.toFixed(1)} of ${x.processors}`} /> },
+        { name: 'CPU', width: '172px', className: 'second', cell: (x) => x.cpus > 0 && <Part used={x.cpusUsed} of={x.cpus} said={`${x.cpusUsed.toFixed(1)} of ${x.cpus}`} /> },
         {
           name: 'Memory',
           width: '246px',

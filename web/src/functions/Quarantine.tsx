@@ -21,7 +21,7 @@ export function Quarantine({ namespace, type = '' }: { namespace: string; type?:
             { name: 'Address', cell: (f) => `${f.type}/${f.id}` },
             { name: 'Reason', cell: (f) => f.reason },
             { name: 'Since', cell: (f) => ago(f.since) },
-            { name: 'Attempts', number: true, cell: (f) => f.tries },
+            { name: 'Attempts', number: true, cell: (f) => f.attempts },
             { name: 'Queued messages', number: true, cell: (f) => count(f.messages) },
             {
               name: '',

@@ -72,7 +72,7 @@ function Plots({ past }: { past: GetHistoryResponse }) {
       checkpoints: [line('slowest', 'accent', past.checkpointMs)],
       state: [line('all operators', 'accent', past.stateBytes.map((size) => size || null))], // 0: no task is running
       watermark: [line('oldest watermark', 'accent', past.delay.map((seconds) => (seconds > 0 ? seconds * 1000 : null)))], // 0: no watermark
-      work: [line('busy', 'accent', past.busy), line('backpressured', 'held', past.held)],
+      work: [line('busy', 'accent', past.busy), line('backpressured', 'held', past.backpressured)],
     }
   }, [past])
   const all = { times, marks }

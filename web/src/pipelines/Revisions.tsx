@@ -17,7 +17,7 @@ function partsOf(changes: readonly string[]): Part[] {
 
 function summary(r: PipelineRevision): string {
   if (r.failed) return `rolled back: ${r.failed}`
-  if (r.again > 0n) return `rollback to revision ${r.again}`
+  if (r.rollbackTo > 0n) return `rollback to revision ${r.rollbackTo}`
   if (r.canary > 0) return `canary on ${shareOf(r.canary)}`
   const lines = r.changes.filter((c) => /^[+~-]/.test(c))
   return lines.length > 0 ? `${lines.length} ${lines.length === 1 ? 'line' : 'lines'}: ${lines[0] ?? ''}` : ''

@@ -4,12 +4,12 @@ import { ago } from '../format/format'
 import { Show, viewOf } from '../ui/view'
 
 const everyMs = 5000
-const well = new Set(['well', 'idle', 'asleep', 'stopped', 'finished', 'starting'])
+const well = new Set(['healthy', 'idle', 'asleep', 'stopped', 'finished', 'starting'])
 
 /** toneOf returns the CSS class for the severity of a cause: a failure, a slowdown, or no problem. */
-function toneOf(reason: string): string {
-  if (reason === 'failed' || reason === 'restarts') return 'bad'
-  return well.has(reason) ? '' : 'hot'
+function toneOf(code: string): string {
+  if (code === 'failed' || code === 'restarting') return 'bad'
+  return well.has(code) ? '' : 'hot'
 }
 
 /** Why shows the diagnosis of a pipeline, as `weir why` prints it. */
@@ -22,9 +22,9 @@ export function Why({ namespace, name }: { namespace: string; name: string }) {
   return (
     <Show view={viewOf(causes)}>
       {(list) => (
-        <section className={`why ${toneOf(list[0]?.reason ?? '')}`} aria-label="Diagnosis">
+        <section className={`why ${toneOf(list[0]?.code ?? '')}`} aria-label="Diagnosis">
           {list.map((c) => (
-            <div key={`${c.reason} ${c.operator}`}>
+            <div key={`${c.code} ${c.operator}`}>
               <p>
                 {c.text} {c.since && <span className="dim">This began {ago(c.since)}.</span>}
               </p>

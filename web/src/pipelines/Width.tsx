@@ -8,11 +8,11 @@ import { Act } from '../ui/Act'
 export function Width({ pipeline: p }: { pipeline: Pipeline }) {
   const [next, set] = useState<number>()
   const now = p.runningParallelism || p.parallelism
-  if (p.follows) {
-    const { least, most, cause, since } = p.follows
+  if (p.autoscaling) {
+    const { min, max, cause, since } = p.autoscaling
     return (
       <span title={cause}>
-        {now} (autoscaling from {least} to {most})
+        {now} (autoscaling from {min} to {max})
         {cause && (
           <span className="dim">
             {' '}

@@ -60,7 +60,7 @@ export async function run(namespace: string, sql: string, follow: boolean, signa
       rows: follow ? apply(so.rows, a.rows, a.kinds) : append(so.rows, a.rows),
       notes: [...so.notes, ...a.notes],
       incomplete: [...so.incomplete, ...a.incomplete],
-      refused: a.refused > 0n ? a.refused : so.refused,
+      refused: a.rejectedRows > 0n ? a.rejectedRows : so.refused,
       reason: a.reason || so.reason,
       graph: a.graph.length > 0 ? a.graph : so.graph,
       changes: so.changes || a.changes,

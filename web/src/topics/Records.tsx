@@ -28,7 +28,7 @@ export function Records({ namespace, name, partitions }: { namespace: string; na
   })
   const pages = found.data?.pages ?? []
   const records = pages.flatMap((p) => p.records)
-  const looked = pages.reduce((sum, p) => sum + p.looked, 0n)
+  const looked = pages.reduce((sum, p) => sum + p.scanned, 0n)
   const last = pages.at(-1)
   return (
     <>
@@ -69,7 +69,7 @@ export function Records({ namespace, name, partitions }: { namespace: string; na
               )}
               <span className="dim" role="status">
                 Scanned {count(looked)} {looked === 1n ? 'record' : 'records'}
-                {last.before > 0n ? `, back to ${ago(last.backTo)}` : ' (the entire topic)'}
+                {last.before > 0n ? `, back to ${ago(last.oldestScanned)}` : ' (the entire topic)'}
               </span>
             </div>
           )}

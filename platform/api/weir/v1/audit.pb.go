@@ -121,7 +121,6 @@ func (x *ReadAuditResponse) GetEntries() []*AuditEntry {
 type AuditEntry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Time          *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"`
-	Who           string                 `protobuf:"bytes,2,opt,name=who,proto3" json:"who,omitempty"` // An alias of caller.
 	Role          string                 `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`
 	Method        string                 `protobuf:"bytes,4,opt,name=method,proto3" json:"method,omitempty"`
 	Namespace     string                 `protobuf:"bytes,5,opt,name=namespace,proto3" json:"namespace,omitempty"` // Empty for cluster-wide calls.
@@ -170,13 +169,6 @@ func (x *AuditEntry) GetTime() *timestamppb.Timestamp {
 		return x.Time
 	}
 	return nil
-}
-
-func (x *AuditEntry) GetWho() string {
-	if x != nil {
-		return x.Who
-	}
-	return ""
 }
 
 func (x *AuditEntry) GetRole() string {
@@ -251,11 +243,10 @@ const file_weir_v1_audit_proto_rawDesc = "" +
 	"\x05since\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x16\n" +
 	"\x06follow\x18\x02 \x01(\bR\x06follow\"B\n" +
 	"\x11ReadAuditResponse\x12-\n" +
-	"\aentries\x18\x01 \x03(\v2\x13.weir.v1.AuditEntryR\aentries\"\xb5\x02\n" +
+	"\aentries\x18\x01 \x03(\v2\x13.weir.v1.AuditEntryR\aentries\"\xae\x02\n" +
 	"\n" +
 	"AuditEntry\x12.\n" +
-	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x10\n" +
-	"\x03who\x18\x02 \x01(\tR\x03who\x12\x12\n" +
+	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
 	"\x04role\x18\x03 \x01(\tR\x04role\x12\x16\n" +
 	"\x06method\x18\x04 \x01(\tR\x06method\x12\x1c\n" +
 	"\tnamespace\x18\x05 \x01(\tR\tnamespace\x12\x16\n" +
@@ -265,7 +256,7 @@ const file_weir_v1_audit_proto_rawDesc = "" +
 	"\rforwarded_for\x18\t \x01(\tR\fforwardedFor\x12\x14\n" +
 	"\x05count\x18\n" +
 	" \x01(\rR\x05count\x12\x16\n" +
-	"\x06caller\x18\v \x01(\tR\x06caller2T\n" +
+	"\x06caller\x18\v \x01(\tR\x06callerJ\x04\b\x02\x10\x03R\x03who2T\n" +
 	"\fAuditService\x12D\n" +
 	"\tReadAudit\x12\x19.weir.v1.ReadAuditRequest\x1a\x1a.weir.v1.ReadAuditResponse0\x01B8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 

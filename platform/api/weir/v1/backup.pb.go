@@ -109,7 +109,6 @@ func (x *CreateBackupRequest) GetRecords() bool {
 type CreateBackupResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`         // The next chunk of the archive.
-	Doing         string                 `protobuf:"bytes,2,opt,name=doing,proto3" json:"doing,omitempty"`       // An alias of progress.
 	Summary       *BackupSummary         `protobuf:"bytes,3,opt,name=summary,proto3" json:"summary,omitempty"`   // Set in the last message.
 	Progress      string                 `protobuf:"bytes,4,opt,name=progress,proto3" json:"progress,omitempty"` // A human-readable progress message.
 	unknownFields protoimpl.UnknownFields
@@ -151,13 +150,6 @@ func (x *CreateBackupResponse) GetData() []byte {
 		return x.Data
 	}
 	return nil
-}
-
-func (x *CreateBackupResponse) GetDoing() string {
-	if x != nil {
-		return x.Doing
-	}
-	return ""
 }
 
 func (x *CreateBackupResponse) GetSummary() *BackupSummary {
@@ -399,7 +391,6 @@ type RestoredEntry struct {
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // namespace, token, secret, module, topic, savepoint, pipeline or limits.
 	Namespace     string                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Done          string                 `protobuf:"bytes,4,opt,name=done,proto3" json:"done,omitempty"`       // The outcome as earlier releases spelled it: "made", "bound", "empty", "there already" or "left out".
 	Note          string                 `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`       // Additional information.
 	Outcome       string                 `protobuf:"bytes,6,opt,name=outcome,proto3" json:"outcome,omitempty"` // created, attached (to an existing stream), empty (with a new stream), exists or skipped.
 	unknownFields protoimpl.UnknownFields
@@ -453,13 +444,6 @@ func (x *RestoredEntry) GetNamespace() string {
 func (x *RestoredEntry) GetName() string {
 	if x != nil {
 		return x.Name
-	}
-	return ""
-}
-
-func (x *RestoredEntry) GetDone() string {
-	if x != nil {
-		return x.Done
 	}
 	return ""
 }
@@ -643,12 +627,11 @@ const file_weir_v1_backup_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\x05 \x01(\bR\n" +
 	"incomplete\x12\x18\n" +
-	"\arecords\x18\x06 \x01(\bR\arecords\"\x8e\x01\n" +
+	"\arecords\x18\x06 \x01(\bR\arecords\"\x85\x01\n" +
 	"\x14CreateBackupResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\x12\x14\n" +
-	"\x05doing\x18\x02 \x01(\tR\x05doing\x120\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\x120\n" +
 	"\asummary\x18\x03 \x01(\v2\x16.weir.v1.BackupSummaryR\asummary\x12\x1a\n" +
-	"\bprogress\x18\x04 \x01(\tR\bprogress\"\xba\x03\n" +
+	"\bprogress\x18\x04 \x01(\tR\bprogressJ\x04\b\x02\x10\x03R\x05doing\"\xba\x03\n" +
 	"\rBackupSummary\x12\x18\n" +
 	"\acluster\x18\x01 \x01(\tR\acluster\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x124\n" +
@@ -674,14 +657,13 @@ const file_weir_v1_backup_proto_rawDesc = "" +
 	"\x0eonly_namespace\x18\x02 \x01(\tR\ronlyNamespace\x12\x17\n" +
 	"\adry_run\x18\x03 \x01(\bR\x06dryRun\x12'\n" +
 	"\x0fwithout_secrets\x18\x04 \x01(\bR\x0ewithoutSecrets\x12\x1c\n" +
-	"\tpositions\x18\x05 \x01(\tR\tpositions\"\x97\x01\n" +
+	"\tpositions\x18\x05 \x01(\tR\tpositions\"\x8f\x01\n" +
 	"\rRestoredEntry\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
-	"\x04done\x18\x04 \x01(\tR\x04done\x12\x12\n" +
 	"\x04note\x18\x05 \x01(\tR\x04note\x12\x18\n" +
-	"\aoutcome\x18\x06 \x01(\tR\aoutcome\"\xe1\x01\n" +
+	"\aoutcome\x18\x06 \x01(\tR\aoutcomeJ\x04\b\x04\x10\x05R\x04done\"\xe1\x01\n" +
 	"\x15RestoreBackupResponse\x12.\n" +
 	"\x06backup\x18\x01 \x01(\v2\x16.weir.v1.BackupSummaryR\x06backup\x120\n" +
 	"\aentries\x18\x02 \x03(\v2\x16.weir.v1.RestoredEntryR\aentries\x121\n" +

@@ -130,8 +130,6 @@ type ConnectorTrial struct {
 	Operator      string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"` // See GraphOperator.
 	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`         // source, sink or lookup.
 	Connector     string                 `protobuf:"bytes,3,opt,name=connector,proto3" json:"connector,omitempty"`
-	At            string                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"`           // An alias of target.
-	Saw           string                 `protobuf:"bytes,5,opt,name=saw,proto3" json:"saw,omitempty"`         // An alias of result.
 	Rows          []string               `protobuf:"bytes,6,rep,name=rows,proto3" json:"rows,omitempty"`       // Sample rows from a source, as JSON.
 	Problem       string                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"` // Empty if the test succeeded.
 	Hint          string                 `protobuf:"bytes,8,opt,name=hint,proto3" json:"hint,omitempty"`
@@ -192,20 +190,6 @@ func (x *ConnectorTrial) GetConnector() string {
 	return ""
 }
 
-func (x *ConnectorTrial) GetAt() string {
-	if x != nil {
-		return x.At
-	}
-	return ""
-}
-
-func (x *ConnectorTrial) GetSaw() string {
-	if x != nil {
-		return x.Saw
-	}
-	return ""
-}
-
 func (x *ConnectorTrial) GetRows() []string {
 	if x != nil {
 		return x.Rows
@@ -251,19 +235,17 @@ const file_weir_v1_connector_proto_rawDesc = "" +
 	"\x04file\x18\x02 \x01(\tR\x04file\"v\n" +
 	"\x15TryConnectorsResponse\x12,\n" +
 	"\bproblems\x18\x01 \x03(\v2\x10.weir.v1.ProblemR\bproblems\x12/\n" +
-	"\x06trials\x18\x02 \x03(\v2\x17.weir.v1.ConnectorTrialR\x06trials\"\xf2\x01\n" +
+	"\x06trials\x18\x02 \x03(\v2\x17.weir.v1.ConnectorTrialR\x06trials\"\xe5\x01\n" +
 	"\x0eConnectorTrial\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1c\n" +
-	"\tconnector\x18\x03 \x01(\tR\tconnector\x12\x0e\n" +
-	"\x02at\x18\x04 \x01(\tR\x02at\x12\x10\n" +
-	"\x03saw\x18\x05 \x01(\tR\x03saw\x12\x12\n" +
+	"\tconnector\x18\x03 \x01(\tR\tconnector\x12\x12\n" +
 	"\x04rows\x18\x06 \x03(\tR\x04rows\x12\x18\n" +
 	"\aproblem\x18\a \x01(\tR\aproblem\x12\x12\n" +
 	"\x04hint\x18\b \x01(\tR\x04hint\x12\x16\n" +
 	"\x06target\x18\t \x01(\tR\x06target\x12\x16\n" +
 	"\x06result\x18\n" +
-	" \x01(\tR\x06result2b\n" +
+	" \x01(\tR\x06resultJ\x04\b\x04\x10\x05J\x04\b\x05\x10\x06R\x02atR\x03saw2b\n" +
 	"\x10ConnectorService\x12N\n" +
 	"\rTryConnectors\x12\x1d.weir.v1.TryConnectorsRequest\x1a\x1e.weir.v1.TryConnectorsResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 

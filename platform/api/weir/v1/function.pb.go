@@ -1531,7 +1531,6 @@ type QuarantinedFunction struct {
 	Pipeline      string                 `protobuf:"bytes,3,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
-	Tries         uint32                 `protobuf:"varint,6,opt,name=tries,proto3" json:"tries,omitempty"`       // An alias of attempts.
 	Messages      uint64                 `protobuf:"varint,7,opt,name=messages,proto3" json:"messages,omitempty"` // The number of messages waiting for the address.
 	Attempts      uint32                 `protobuf:"varint,8,opt,name=attempts,proto3" json:"attempts,omitempty"` // The number of failed calls.
 	unknownFields protoimpl.UnknownFields
@@ -1601,13 +1600,6 @@ func (x *QuarantinedFunction) GetSince() *timestamppb.Timestamp {
 		return x.Since
 	}
 	return nil
-}
-
-func (x *QuarantinedFunction) GetTries() uint32 {
-	if x != nil {
-		return x.Tries
-	}
-	return 0
 }
 
 func (x *QuarantinedFunction) GetMessages() uint64 {
@@ -3116,16 +3108,15 @@ const file_weir_v1_function_proto_rawDesc = "" +
 	"\x02id\x18\x03 \x01(\tR\x02id\"h\n" +
 	"\x16ListQuarantineResponse\x12:\n" +
 	"\tfunctions\x18\x01 \x03(\v2\x1c.weir.v1.QuarantinedFunctionR\tfunctions\x12\x12\n" +
-	"\x04more\x18\x02 \x01(\bR\x04more\"\xed\x01\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\"\xe4\x01\n" +
 	"\x13QuarantinedFunction\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x1a\n" +
 	"\bpipeline\x18\x03 \x01(\tR\bpipeline\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x120\n" +
-	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x14\n" +
-	"\x05tries\x18\x06 \x01(\rR\x05tries\x12\x1a\n" +
+	"\x05since\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x1a\n" +
 	"\bmessages\x18\a \x01(\x04R\bmessages\x12\x1a\n" +
-	"\battempts\x18\b \x01(\rR\battempts\"\x8f\x01\n" +
+	"\battempts\x18\b \x01(\rR\battemptsJ\x04\b\x06\x10\aR\x05tries\"\x8f\x01\n" +
 	"\x18ControlQuarantineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x0e\n" +

@@ -394,7 +394,6 @@ type GetHistoryResponse struct {
 	Lag            []float32       `protobuf:"fixed32,5,rep,packed,name=lag,proto3" json:"lag,omitempty"`                                    // The number of unread records at the end of the step.
 	DeadLetters    []float32       `protobuf:"fixed32,6,rep,packed,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"` // The number of dead letters during the step.
 	Busy           []float32       `protobuf:"fixed32,7,rep,packed,name=busy,proto3" json:"busy,omitempty"`                                  // The fraction of time that the busiest operator was busy.
-	Held           []float32       `protobuf:"fixed32,8,rep,packed,name=held,proto3" json:"held,omitempty"`                                  // An alias of backpressured.
 	Delay          []float32       `protobuf:"fixed32,9,rep,packed,name=delay,proto3" json:"delay,omitempty"`                                // The number of seconds by which event time lags behind the wall clock.
 	StateBytes     []float32       `protobuf:"fixed32,10,rep,packed,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	Tasks          []float32       `protobuf:"fixed32,11,rep,packed,name=tasks,proto3" json:"tasks,omitempty"`                                   // The parallelism.
@@ -484,13 +483,6 @@ func (x *GetHistoryResponse) GetDeadLetters() []float32 {
 func (x *GetHistoryResponse) GetBusy() []float32 {
 	if x != nil {
 		return x.Busy
-	}
-	return nil
-}
-
-func (x *GetHistoryResponse) GetHeld() []float32 {
-	if x != nil {
-		return x.Held
 	}
 	return nil
 }
@@ -845,7 +837,7 @@ const file_weir_v1_observe_proto_rawDesc = "" +
 	"\x11GetHistoryRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
-	"\aminutes\x18\x03 \x01(\rR\aminutes\"\xd8\x04\n" +
+	"\aminutes\x18\x03 \x01(\rR\aminutes\"\xd0\x04\n" +
 	"\x12GetHistoryResponse\x120\n" +
 	"\x05begin\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05begin\x12!\n" +
 	"\fstep_seconds\x18\x02 \x01(\rR\vstepSeconds\x12\x12\n" +
@@ -853,8 +845,7 @@ const file_weir_v1_observe_proto_rawDesc = "" +
 	"\awritten\x18\x04 \x03(\x02R\awritten\x12\x10\n" +
 	"\x03lag\x18\x05 \x03(\x02R\x03lag\x12!\n" +
 	"\fdead_letters\x18\x06 \x03(\x02R\vdeadLetters\x12\x12\n" +
-	"\x04busy\x18\a \x03(\x02R\x04busy\x12\x12\n" +
-	"\x04held\x18\b \x03(\x02R\x04held\x12\x14\n" +
+	"\x04busy\x18\a \x03(\x02R\x04busy\x12\x14\n" +
 	"\x05delay\x18\t \x03(\x02R\x05delay\x12\x1f\n" +
 	"\vstate_bytes\x18\n" +
 	" \x03(\x02R\n" +
@@ -867,7 +858,7 @@ const file_weir_v1_observe_proto_rawDesc = "" +
 	"\vday_written\x18\x10 \x01(\x04R\n" +
 	"dayWritten\x12(\n" +
 	"\x10day_dead_letters\x18\x11 \x01(\x04R\x0edayDeadLetters\x12$\n" +
-	"\rbackpressured\x18\x12 \x03(\x02R\rbackpressured\"\xd4\x02\n" +
+	"\rbackpressured\x18\x12 \x03(\x02R\rbackpressuredJ\x04\b\b\x10\tR\x04held\"\xd4\x02\n" +
 	"\fHistoryEvent\x12.\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1a.weir.v1.HistoryEvent.KindR\x04kind\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +

@@ -555,14 +555,13 @@ func (x *DiffPipelineRequest) GetReplan() bool {
 }
 
 type DiffPipelineResponse struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Name        string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Exists      bool                   `protobuf:"varint,2,opt,name=exists,proto3" json:"exists,omitempty"`
-	State       []*StateChange         `protobuf:"bytes,3,rep,name=state,proto3" json:"state,omitempty"`
-	Graph       []string               `protobuf:"bytes,4,rep,name=graph,proto3" json:"graph,omitempty"`                                // Lines that start with + (added), - (removed) or ~ (changed).
-	BeginsEmpty []string               `protobuf:"bytes,5,rep,name=begins_empty,json=beginsEmpty,proto3" json:"begins_empty,omitempty"` // An alias of starts_empty.
-	Takeover    string                 `protobuf:"bytes,6,opt,name=takeover,proto3" json:"takeover,omitempty"`                          // How the revision replaces the running tasks and, if they must stop, why.
-	Backfills   []string               `protobuf:"bytes,7,rep,name=backfills,proto3" json:"backfills,omitempty"`                        // The views and sinks that applying the file would backfill automatically.
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Exists    bool                   `protobuf:"varint,2,opt,name=exists,proto3" json:"exists,omitempty"`
+	State     []*StateChange         `protobuf:"bytes,3,rep,name=state,proto3" json:"state,omitempty"`
+	Graph     []string               `protobuf:"bytes,4,rep,name=graph,proto3" json:"graph,omitempty"`         // Lines that start with + (added), - (removed) or ~ (changed).
+	Takeover  string                 `protobuf:"bytes,6,opt,name=takeover,proto3" json:"takeover,omitempty"`   // How the revision replaces the running tasks and, if they must stop, why.
+	Backfills []string               `protobuf:"bytes,7,rep,name=backfills,proto3" json:"backfills,omitempty"` // The views and sinks that applying the file would backfill automatically.
 	// Existing views and sinks whose results would start empty, because the computation that feeds them has changed.
 	StartsEmpty   []string `protobuf:"bytes,8,rep,name=starts_empty,json=startsEmpty,proto3" json:"starts_empty,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -623,13 +622,6 @@ func (x *DiffPipelineResponse) GetState() []*StateChange {
 func (x *DiffPipelineResponse) GetGraph() []string {
 	if x != nil {
 		return x.Graph
-	}
-	return nil
-}
-
-func (x *DiffPipelineResponse) GetBeginsEmpty() []string {
-	if x != nil {
-		return x.BeginsEmpty
 	}
 	return nil
 }
@@ -891,8 +883,6 @@ type Pipeline struct {
 	AsleepSince   *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=asleep_since,json=asleepSince,proto3" json:"asleep_since,omitempty"`
 	WakesAt       *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=wakes_at,json=wakesAt,proto3" json:"wakes_at,omitempty"` // When a timer will wake the pipeline, if one is set.
 	WakesOn       []string               `protobuf:"bytes,20,rep,name=wakes_on,json=wakesOn,proto3" json:"wakes_on,omitempty"` // The pipeline wakes when a record arrives in one of these topics.
-	Succeeds      string                 `protobuf:"bytes,21,opt,name=succeeds,proto3" json:"succeeds,omitempty"`              // An alias of replaces.
-	Follows       *FollowedLoad          `protobuf:"bytes,22,opt,name=follows,proto3" json:"follows,omitempty"`                // An alias of autoscaling.
 	Canary        *Canary                `protobuf:"bytes,23,opt,name=canary,proto3" json:"canary,omitempty"`                  // Set if some keys run different code than the others.
 	Replaces      string                 `protobuf:"bytes,24,opt,name=replaces,proto3" json:"replaces,omitempty"`              // The pipeline that this one replaces once it has caught up; empty if there is none.
 	Autoscaling   *FollowedLoad          `protobuf:"bytes,25,opt,name=autoscaling,proto3" json:"autoscaling,omitempty"`        // Unset if the file fixes the parallelism.
@@ -1071,20 +1061,6 @@ func (x *Pipeline) GetWakesOn() []string {
 	return nil
 }
 
-func (x *Pipeline) GetSucceeds() string {
-	if x != nil {
-		return x.Succeeds
-	}
-	return ""
-}
-
-func (x *Pipeline) GetFollows() *FollowedLoad {
-	if x != nil {
-		return x.Follows
-	}
-	return nil
-}
-
 func (x *Pipeline) GetCanary() *Canary {
 	if x != nil {
 		return x.Canary
@@ -1238,9 +1214,7 @@ func (x *CodeNumbers) GetNanos() uint64 {
 // FollowedLoad describes the autoscaling range and the most recent scaling decision.
 type FollowedLoad struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Least         uint32                 `protobuf:"varint,1,opt,name=least,proto3" json:"least,omitempty"` // An alias of min.
-	Most          uint32                 `protobuf:"varint,2,opt,name=most,proto3" json:"most,omitempty"`   // An alias of max.
-	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"`  // Unset if autoscaling has not changed the parallelism yet.
+	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"` // Unset if autoscaling has not changed the parallelism yet.
 	Cause         string                 `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
 	Min           uint32                 `protobuf:"varint,5,opt,name=min,proto3" json:"min,omitempty"` // The minimum parallelism.
 	Max           uint32                 `protobuf:"varint,6,opt,name=max,proto3" json:"max,omitempty"` // The maximum parallelism.
@@ -1276,20 +1250,6 @@ func (x *FollowedLoad) ProtoReflect() protoreflect.Message {
 // Deprecated: Use FollowedLoad.ProtoReflect.Descriptor instead.
 func (*FollowedLoad) Descriptor() ([]byte, []int) {
 	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{12}
-}
-
-func (x *FollowedLoad) GetLeast() uint32 {
-	if x != nil {
-		return x.Least
-	}
-	return 0
-}
-
-func (x *FollowedLoad) GetMost() uint32 {
-	if x != nil {
-		return x.Most
-	}
-	return 0
 }
 
 func (x *FollowedLoad) GetSince() *timestamppb.Timestamp {
@@ -2699,7 +2659,6 @@ func (x *ExplainPipelineResponse) GetCauses() []*Cause {
 // Cause is one reason why a pipeline is slow or blocked, or a report that nothing is wrong.
 type Cause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`     // The code as earlier releases spelled it, such as key or sink.
 	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`         // A description in a few sentences.
 	Hint          string                 `protobuf:"bytes,3,opt,name=hint,proto3" json:"hint,omitempty"`         // A suggested fix; empty if no action is required.
 	Since         *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=since,proto3" json:"since,omitempty"`       // Absent if unknown.
@@ -2740,13 +2699,6 @@ func (x *Cause) ProtoReflect() protoreflect.Message {
 // Deprecated: Use Cause.ProtoReflect.Descriptor instead.
 func (*Cause) Descriptor() ([]byte, []int) {
 	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{29}
-}
-
-func (x *Cause) GetReason() string {
-	if x != nil {
-		return x.Reason
-	}
-	return ""
 }
 
 func (x *Cause) GetText() string {
@@ -3403,7 +3355,6 @@ type PipelineRevision struct {
 	Modules       []string               `protobuf:"bytes,5,rep,name=modules,proto3" json:"modules,omitempty"` // In the form name@digest.
 	Parallelism   uint32                 `protobuf:"varint,6,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	Current       bool                   `protobuf:"varint,7,opt,name=current,proto3" json:"current,omitempty"`
-	Again         uint64                 `protobuf:"varint,8,opt,name=again,proto3" json:"again,omitempty"`  // An alias of rollback_to.
 	Failed        string                 `protobuf:"bytes,9,opt,name=failed,proto3" json:"failed,omitempty"` // The reason why the revision was rolled back; empty if it was not.
 	FailedAt      *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=failed_at,json=failedAt,proto3" json:"failed_at,omitempty"`
 	File          string                 `protobuf:"bytes,11,opt,name=file,proto3" json:"file,omitempty"`                                // The file as it was applied. Set only if a single revision was requested.
@@ -3490,13 +3441,6 @@ func (x *PipelineRevision) GetCurrent() bool {
 		return x.Current
 	}
 	return false
-}
-
-func (x *PipelineRevision) GetAgain() uint64 {
-	if x != nil {
-		return x.Again
-	}
-	return 0
 }
 
 func (x *PipelineRevision) GetFailed() string {
@@ -4957,16 +4901,15 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x0efrom_savepoint\x18\x03 \x01(\tR\rfromSavepoint\x12\x16\n" +
 	"\x06canary\x18\x04 \x01(\rR\x06canary\x129\n" +
 	"\rlocal_modules\x18\x05 \x03(\v2\x14.weir.v1.LocalModuleR\flocalModules\x12\x16\n" +
-	"\x06replan\x18\x06 \x01(\bR\x06replan\"\x84\x02\n" +
+	"\x06replan\x18\x06 \x01(\bR\x06replan\"\xf5\x01\n" +
 	"\x14DiffPipelineResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06exists\x18\x02 \x01(\bR\x06exists\x12*\n" +
 	"\x05state\x18\x03 \x03(\v2\x14.weir.v1.StateChangeR\x05state\x12\x14\n" +
-	"\x05graph\x18\x04 \x03(\tR\x05graph\x12!\n" +
-	"\fbegins_empty\x18\x05 \x03(\tR\vbeginsEmpty\x12\x1a\n" +
+	"\x05graph\x18\x04 \x03(\tR\x05graph\x12\x1a\n" +
 	"\btakeover\x18\x06 \x01(\tR\btakeover\x12\x1c\n" +
 	"\tbackfills\x18\a \x03(\tR\tbackfills\x12!\n" +
-	"\fstarts_empty\x18\b \x03(\tR\vstartsEmpty\"\x87\x04\n" +
+	"\fstarts_empty\x18\b \x03(\tR\vstartsEmptyJ\x04\b\x05\x10\x06R\fbegins_empty\"\x87\x04\n" +
 	"\x14ApplyPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12.\n" +
@@ -4989,7 +4932,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tunchanged\x18\x02 \x01(\bR\tunchanged\x121\n" +
 	"\x04diff\x18\x03 \x01(\v2\x1d.weir.v1.DiffPipelineResponseR\x04diff\x12,\n" +
 	"\bwarnings\x18\x04 \x03(\v2\x10.weir.v1.ProblemR\bwarnings\x12,\n" +
-	"\x05graph\x18\x05 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\xcb\a\n" +
+	"\x05graph\x18\x05 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\x9d\a\n" +
 	"\bPipeline\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -5012,15 +4955,13 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x10file_parallelism\x18\x11 \x01(\rR\x0ffileParallelism\x12=\n" +
 	"\fasleep_since\x18\x12 \x01(\v2\x1a.google.protobuf.TimestampR\vasleepSince\x125\n" +
 	"\bwakes_at\x18\x13 \x01(\v2\x1a.google.protobuf.TimestampR\awakesAt\x12\x19\n" +
-	"\bwakes_on\x18\x14 \x03(\tR\awakesOn\x12\x1a\n" +
-	"\bsucceeds\x18\x15 \x01(\tR\bsucceeds\x12/\n" +
-	"\afollows\x18\x16 \x01(\v2\x15.weir.v1.FollowedLoadR\afollows\x12'\n" +
+	"\bwakes_on\x18\x14 \x03(\tR\awakesOn\x12'\n" +
 	"\x06canary\x18\x17 \x01(\v2\x0f.weir.v1.CanaryR\x06canary\x12\x1a\n" +
 	"\breplaces\x18\x18 \x01(\tR\breplaces\x127\n" +
 	"\vautoscaling\x18\x19 \x01(\v2\x15.weir.v1.FollowedLoadR\vautoscaling\x129\n" +
 	"\n" +
 	"incomplete\x18\x1a \x03(\v2\x19.weir.v1.IncompleteResultR\n" +
-	"incomplete\"h\n" +
+	"incompleteJ\x04\b\x15\x10\x16J\x04\b\x16\x10\x17R\bsucceedsR\afollows\"h\n" +
 	"\x06Canary\x12\x14\n" +
 	"\x05share\x18\x01 \x01(\rR\x05share\x120\n" +
 	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x16\n" +
@@ -5028,14 +4969,12 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\vCodeNumbers\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12!\n" +
 	"\fdead_letters\x18\x02 \x01(\x04R\vdeadLetters\x12\x14\n" +
-	"\x05nanos\x18\x03 \x01(\x04R\x05nanos\"\xa4\x01\n" +
-	"\fFollowedLoad\x12\x14\n" +
-	"\x05least\x18\x01 \x01(\rR\x05least\x12\x12\n" +
-	"\x04most\x18\x02 \x01(\rR\x04most\x120\n" +
+	"\x05nanos\x18\x03 \x01(\x04R\x05nanos\"\x93\x01\n" +
+	"\fFollowedLoad\x120\n" +
 	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x14\n" +
 	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x10\n" +
 	"\x03min\x18\x05 \x01(\rR\x03min\x12\x10\n" +
-	"\x03max\x18\x06 \x01(\rR\x03max\"\xdd\x05\n" +
+	"\x03max\x18\x06 \x01(\rR\x03maxJ\x04\b\x01\x10\x02J\x04\b\x02\x10\x03R\x05leastR\x04most\"\xdd\x05\n" +
 	"\x0eOperatorStatus\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -5171,9 +5110,8 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"A\n" +
 	"\x17ExplainPipelineResponse\x12&\n" +
-	"\x06causes\x18\x01 \x03(\v2\x0e.weir.v1.CauseR\x06causes\"\xfb\x01\n" +
-	"\x05Cause\x12\x16\n" +
-	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x12\n" +
+	"\x06causes\x18\x01 \x03(\v2\x0e.weir.v1.CauseR\x06causes\"\xf1\x01\n" +
+	"\x05Cause\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x12\n" +
 	"\x04hint\x18\x03 \x01(\tR\x04hint\x120\n" +
 	"\x05since\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x1a\n" +
@@ -5182,7 +5120,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tpartition\x18\a \x01(\tR\tpartition\x12\x10\n" +
 	"\x03key\x18\b \x01(\tR\x03key\x12\x12\n" +
 	"\x04code\x18\t \x01(\tR\x04codeB\a\n" +
-	"\x05_task\"H\n" +
+	"\x05_taskJ\x04\b\x01\x10\x02R\x06reason\"H\n" +
 	"\x14WatchPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"H\n" +
@@ -5224,7 +5162,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\"P\n" +
 	"\x15ListRevisionsResponse\x127\n" +
-	"\trevisions\x18\x01 \x03(\v2\x19.weir.v1.PipelineRevisionR\trevisions\"\x98\x03\n" +
+	"\trevisions\x18\x01 \x03(\v2\x19.weir.v1.PipelineRevisionR\trevisions\"\x8f\x03\n" +
 	"\x10PipelineRevision\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x124\n" +
 	"\aapplied\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\aapplied\x12\x0e\n" +
@@ -5232,15 +5170,14 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\achanges\x18\x04 \x03(\tR\achanges\x12\x18\n" +
 	"\amodules\x18\x05 \x03(\tR\amodules\x12 \n" +
 	"\vparallelism\x18\x06 \x01(\rR\vparallelism\x12\x18\n" +
-	"\acurrent\x18\a \x01(\bR\acurrent\x12\x14\n" +
-	"\x05again\x18\b \x01(\x04R\x05again\x12\x16\n" +
+	"\acurrent\x18\a \x01(\bR\acurrent\x12\x16\n" +
 	"\x06failed\x18\t \x01(\tR\x06failed\x127\n" +
 	"\tfailed_at\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\bfailedAt\x12\x12\n" +
 	"\x04file\x18\v \x01(\tR\x04file\x12\x16\n" +
 	"\x06canary\x18\f \x01(\rR\x06canary\x12\x1f\n" +
 	"\vrollback_to\x18\r \x01(\x04R\n" +
-	"rollbackTo\"\xb1\x01\n" +
+	"rollbackToJ\x04\b\b\x10\tR\x05again\"\xb1\x01\n" +
 	"\x17RollbackPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
@@ -5470,94 +5407,93 @@ var file_weir_v1_pipeline_proto_depIdxs = []int32{
 	64, // 13: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
 	64, // 14: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
 	64, // 15: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
-	14, // 16: weir.v1.Pipeline.follows:type_name -> weir.v1.FollowedLoad
-	12, // 17: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
-	14, // 18: weir.v1.Pipeline.autoscaling:type_name -> weir.v1.FollowedLoad
-	60, // 19: weir.v1.Pipeline.incomplete:type_name -> weir.v1.IncompleteResult
-	64, // 20: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
-	64, // 21: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
-	64, // 22: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
-	13, // 23: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
-	13, // 24: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
-	64, // 25: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
-	64, // 26: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
-	11, // 27: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
-	15, // 28: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
-	17, // 29: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
-	16, // 30: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
-	19, // 31: weir.v1.PipelineStatus.tables:type_name -> weir.v1.TableStatus
-	22, // 32: weir.v1.ResyncPipelineResponse.targets:type_name -> weir.v1.ResyncTarget
-	11, // 33: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
-	18, // 34: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	27, // 35: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	28, // 36: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
-	31, // 37: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
-	64, // 38: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
-	18, // 39: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	11, // 40: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	1,  // 41: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
-	11, // 42: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	11, // 43: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	2,  // 44: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
-	42, // 45: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
-	64, // 46: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
-	64, // 47: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
-	11, // 48: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	8,  // 49: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
-	2,  // 50: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
-	64, // 51: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
-	48, // 52: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
-	17, // 53: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
-	64, // 54: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
-	52, // 55: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
-	55, // 56: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
-	64, // 57: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
-	60, // 58: weir.v1.AcknowledgeIncompleteResponse.remaining:type_name -> weir.v1.IncompleteResult
-	4,  // 59: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
-	7,  // 60: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
-	9,  // 61: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
-	23, // 62: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
-	25, // 63: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
-	29, // 64: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
-	32, // 65: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
-	34, // 66: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
-	36, // 67: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
-	20, // 68: weir.v1.PipelineService.ResyncPipeline:input_type -> weir.v1.ResyncPipelineRequest
-	38, // 69: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
-	40, // 70: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
-	43, // 71: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
-	45, // 72: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
-	47, // 73: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
-	50, // 74: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
-	53, // 75: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
-	56, // 76: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
-	58, // 77: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
-	61, // 78: weir.v1.PipelineService.AcknowledgeIncomplete:input_type -> weir.v1.AcknowledgeIncompleteRequest
-	5,  // 79: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
-	8,  // 80: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
-	10, // 81: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
-	24, // 82: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
-	26, // 83: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
-	30, // 84: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
-	33, // 85: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
-	35, // 86: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
-	37, // 87: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
-	21, // 88: weir.v1.PipelineService.ResyncPipeline:output_type -> weir.v1.ResyncPipelineResponse
-	39, // 89: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
-	41, // 90: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
-	44, // 91: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
-	46, // 92: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
-	49, // 93: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
-	51, // 94: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
-	54, // 95: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
-	57, // 96: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
-	59, // 97: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
-	62, // 98: weir.v1.PipelineService.AcknowledgeIncomplete:output_type -> weir.v1.AcknowledgeIncompleteResponse
-	79, // [79:99] is the sub-list for method output_type
-	59, // [59:79] is the sub-list for method input_type
-	59, // [59:59] is the sub-list for extension type_name
-	59, // [59:59] is the sub-list for extension extendee
-	0,  // [0:59] is the sub-list for field type_name
+	12, // 16: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
+	14, // 17: weir.v1.Pipeline.autoscaling:type_name -> weir.v1.FollowedLoad
+	60, // 18: weir.v1.Pipeline.incomplete:type_name -> weir.v1.IncompleteResult
+	64, // 19: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
+	64, // 20: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
+	64, // 21: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
+	13, // 22: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
+	13, // 23: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
+	64, // 24: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
+	64, // 25: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
+	11, // 26: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
+	15, // 27: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
+	17, // 28: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
+	16, // 29: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
+	19, // 30: weir.v1.PipelineStatus.tables:type_name -> weir.v1.TableStatus
+	22, // 31: weir.v1.ResyncPipelineResponse.targets:type_name -> weir.v1.ResyncTarget
+	11, // 32: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
+	18, // 33: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	27, // 34: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	28, // 35: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
+	31, // 36: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
+	64, // 37: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
+	18, // 38: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	11, // 39: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	1,  // 40: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
+	11, // 41: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	11, // 42: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	2,  // 43: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
+	42, // 44: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
+	64, // 45: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
+	64, // 46: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
+	11, // 47: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	8,  // 48: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
+	2,  // 49: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
+	64, // 50: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
+	48, // 51: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
+	17, // 52: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
+	64, // 53: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
+	52, // 54: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
+	55, // 55: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
+	64, // 56: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
+	60, // 57: weir.v1.AcknowledgeIncompleteResponse.remaining:type_name -> weir.v1.IncompleteResult
+	4,  // 58: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
+	7,  // 59: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
+	9,  // 60: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
+	23, // 61: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
+	25, // 62: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
+	29, // 63: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
+	32, // 64: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
+	34, // 65: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
+	36, // 66: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
+	20, // 67: weir.v1.PipelineService.ResyncPipeline:input_type -> weir.v1.ResyncPipelineRequest
+	38, // 68: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
+	40, // 69: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
+	43, // 70: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
+	45, // 71: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
+	47, // 72: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
+	50, // 73: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
+	53, // 74: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
+	56, // 75: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
+	58, // 76: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
+	61, // 77: weir.v1.PipelineService.AcknowledgeIncomplete:input_type -> weir.v1.AcknowledgeIncompleteRequest
+	5,  // 78: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
+	8,  // 79: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
+	10, // 80: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
+	24, // 81: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
+	26, // 82: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
+	30, // 83: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
+	33, // 84: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
+	35, // 85: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
+	37, // 86: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
+	21, // 87: weir.v1.PipelineService.ResyncPipeline:output_type -> weir.v1.ResyncPipelineResponse
+	39, // 88: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
+	41, // 89: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
+	44, // 90: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
+	46, // 91: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
+	49, // 92: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
+	51, // 93: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
+	54, // 94: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
+	57, // 95: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
+	59, // 96: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
+	62, // 97: weir.v1.PipelineService.AcknowledgeIncomplete:output_type -> weir.v1.AcknowledgeIncompleteResponse
+	78, // [78:98] is the sub-list for method output_type
+	58, // [58:78] is the sub-list for method input_type
+	58, // [58:58] is the sub-list for extension type_name
+	58, // [58:58] is the sub-list for extension extendee
+	0,  // [0:58] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_pipeline_proto_init() }

@@ -267,10 +267,9 @@ func (x *QueryColumn) GetType() string {
 type RunQueryResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Columns []*QueryColumn         `protobuf:"bytes,1,rep,name=columns,proto3" json:"columns,omitempty"`
-	Rows    []string               `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`        // Each row is a JSON array with one value per column.
-	Notes   []string               `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`      // Notes, such as the format that was inferred for a topic.
-	Refused uint64                 `protobuf:"varint,4,opt,name=refused,proto3" json:"refused,omitempty"` // An alias of rejected_rows.
-	Reason  string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`    // The error for the first of these rows.
+	Rows    []string               `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`     // Each row is a JSON array with one value per column.
+	Notes   []string               `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`   // Notes, such as the format that was inferred for a topic.
+	Reason  string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"` // The error for the first of these rows.
 	// The change kind of each row: 0 insert, 1 update before, 2 update after, 3 delete. Empty if all rows are inserts.
 	Kinds []byte `protobuf:"bytes,6,opt,name=kinds,proto3" json:"kinds,omitempty"`
 	// Sent with the columns: the result is unbounded and may contain retractions.
@@ -334,13 +333,6 @@ func (x *RunQueryResponse) GetNotes() []string {
 		return x.Notes
 	}
 	return nil
-}
-
-func (x *RunQueryResponse) GetRefused() uint64 {
-	if x != nil {
-		return x.Refused
-	}
-	return 0
 }
 
 func (x *RunQueryResponse) GetReason() string {
@@ -1038,12 +1030,11 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\x05after\x18\x05 \x01(\tR\x05after\"5\n" +
 	"\vQueryColumn\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04type\x18\x02 \x01(\tR\x04type\"\x9e\x03\n" +
+	"\x04type\x18\x02 \x01(\tR\x04type\"\x93\x03\n" +
 	"\x10RunQueryResponse\x12.\n" +
 	"\acolumns\x18\x01 \x03(\v2\x14.weir.v1.QueryColumnR\acolumns\x12\x12\n" +
 	"\x04rows\x18\x02 \x03(\tR\x04rows\x12\x14\n" +
-	"\x05notes\x18\x03 \x03(\tR\x05notes\x12\x18\n" +
-	"\arefused\x18\x04 \x01(\x04R\arefused\x12\x16\n" +
+	"\x05notes\x18\x03 \x03(\tR\x05notes\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05kinds\x18\x06 \x01(\fR\x05kinds\x12\x18\n" +
 	"\afollows\x18\a \x01(\bR\afollows\x12\x18\n" +
@@ -1055,7 +1046,7 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\rrejected_rows\x18\f \x01(\x04R\frejectedRows\x129\n" +
 	"\n" +
 	"incomplete\x18\r \x03(\v2\x19.weir.v1.IncompleteResultR\n" +
-	"incomplete\"\xd5\x01\n" +
+	"incompleteJ\x04\b\x04\x10\x05R\arefused\"\xd5\x01\n" +
 	"\x10MaterializedView\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bpipeline\x18\x02 \x01(\tR\bpipeline\x12.\n" +

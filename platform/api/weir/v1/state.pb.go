@@ -714,7 +714,6 @@ type RecordedCall struct {
 	Call          []byte                 `protobuf:"bytes,4,opt,name=call,proto3" json:"call,omitempty"`
 	Reads         []*RecordedRead        `protobuf:"bytes,5,rep,name=reads,proto3" json:"reads,omitempty"`     // Reads of state that is not passed with the call.
 	Answer        []byte                 `protobuf:"bytes,6,opt,name=answer,proto3" json:"answer,omitempty"`   // Empty if the call crashed.
-	Died          string                 `protobuf:"bytes,7,opt,name=died,proto3" json:"died,omitempty"`       // An alias of trap.
 	Trap          string                 `protobuf:"bytes,8,opt,name=trap,proto3" json:"trap,omitempty"`       // The reason why the call crashed, if it did.
 	Entropy       []byte                 `protobuf:"bytes,9,opt,name=entropy,proto3" json:"entropy,omitempty"` // The key of the random bytes that the call has read.
 	unknownFields protoimpl.UnknownFields
@@ -791,13 +790,6 @@ func (x *RecordedCall) GetAnswer() []byte {
 		return x.Answer
 	}
 	return nil
-}
-
-func (x *RecordedCall) GetDied() string {
-	if x != nil {
-		return x.Died
-	}
-	return ""
 }
 
 func (x *RecordedCall) GetTrap() string {
@@ -935,7 +927,7 @@ const file_weir_v1_state_proto_rawDesc = "" +
 	"\x06module\x18\x02 \x01(\tR\x06module\x12\x16\n" +
 	"\x06config\x18\x03 \x01(\tR\x06config\x12+\n" +
 	"\x05calls\x18\x04 \x03(\v2\x15.weir.v1.RecordedCallR\x05calls\x12\x18\n" +
-	"\adropped\x18\x05 \x01(\x04R\adropped\"\x85\x02\n" +
+	"\adropped\x18\x05 \x01(\x04R\adropped\"\xfd\x01\n" +
 	"\fRecordedCall\x12.\n" +
 	"\x04time\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x12\n" +
 	"\x04seed\x18\x02 \x01(\x04R\x04seed\x12\x16\n" +
@@ -943,9 +935,8 @@ const file_weir_v1_state_proto_rawDesc = "" +
 	"\x04call\x18\x04 \x01(\fR\x04call\x12+\n" +
 	"\x05reads\x18\x05 \x03(\v2\x15.weir.v1.RecordedReadR\x05reads\x12\x16\n" +
 	"\x06answer\x18\x06 \x01(\fR\x06answer\x12\x12\n" +
-	"\x04died\x18\a \x01(\tR\x04died\x12\x12\n" +
 	"\x04trap\x18\b \x01(\tR\x04trap\x12\x18\n" +
-	"\aentropy\x18\t \x01(\fR\aentropy\"<\n" +
+	"\aentropy\x18\t \x01(\fR\aentropyJ\x04\b\a\x10\bR\x04died\"<\n" +
 	"\fRecordedRead\x12\x16\n" +
 	"\x06result\x18\x01 \x01(\x03R\x06result\x12\x14\n" +
 	"\x05bytes\x18\x02 \x01(\fR\x05bytes2\xe3\x01\n" +

@@ -174,11 +174,9 @@ type NamespaceLimits struct {
 	Modules     *uint32                `protobuf:"varint,3,opt,name=modules,proto3,oneof" json:"modules,omitempty"`                            // The number of module names.
 	ModuleBytes *uint64                `protobuf:"varint,4,opt,name=module_bytes,json=moduleBytes,proto3,oneof" json:"module_bytes,omitempty"` // The total for all retained versions.
 	// Limits for Wasm guests, per worker process. The workers' metrics report the usage.
-	GuestShare  *uint32 `protobuf:"varint,5,opt,name=guest_share,json=guestShare,proto3,oneof" json:"guest_share,omitempty"`    // An alias of cpu_millicores.
 	GuestMemory *uint64 `protobuf:"varint,6,opt,name=guest_memory,json=guestMemory,proto3,oneof" json:"guest_memory,omitempty"` // The total of the instances' maximum memory sizes, in bytes.
 	// Comma-separated lists of what connectors may access. Empty allows everything, and "none" allows nothing.
-	Hosts   *string `protobuf:"bytes,7,opt,name=hosts,proto3,oneof" json:"hosts,omitempty"`     // For example db.example.com, *.example.com or 10.0.0.0/8, each with an optional :PORT.
-	Folders *string `protobuf:"bytes,8,opt,name=folders,proto3,oneof" json:"folders,omitempty"` // An alias of directories.
+	Hosts *string `protobuf:"bytes,7,opt,name=hosts,proto3,oneof" json:"hosts,omitempty"` // For example db.example.com, *.example.com or 10.0.0.0/8, each with an optional :PORT.
 	// Limits for reserved memory in bytes, per process.
 	TotalMemory    *uint64 `protobuf:"varint,9,opt,name=total_memory,json=totalMemory,proto3,oneof" json:"total_memory,omitempty"`           // For all pipelines and queries together.
 	PipelineMemory *uint64 `protobuf:"varint,10,opt,name=pipeline_memory,json=pipelineMemory,proto3,oneof" json:"pipeline_memory,omitempty"` // For each pipeline.
@@ -251,13 +249,6 @@ func (x *NamespaceLimits) GetModuleBytes() uint64 {
 	return 0
 }
 
-func (x *NamespaceLimits) GetGuestShare() uint32 {
-	if x != nil && x.GuestShare != nil {
-		return *x.GuestShare
-	}
-	return 0
-}
-
 func (x *NamespaceLimits) GetGuestMemory() uint64 {
 	if x != nil && x.GuestMemory != nil {
 		return *x.GuestMemory
@@ -268,13 +259,6 @@ func (x *NamespaceLimits) GetGuestMemory() uint64 {
 func (x *NamespaceLimits) GetHosts() string {
 	if x != nil && x.Hosts != nil {
 		return *x.Hosts
-	}
-	return ""
-}
-
-func (x *NamespaceLimits) GetFolders() string {
-	if x != nil && x.Folders != nil {
-		return *x.Folders
 	}
 	return ""
 }
@@ -953,45 +937,39 @@ const file_weir_v1_system_proto_rawDesc = "" +
 	"\amodules\x18\x04 \x01(\rR\amodules\x12\x1c\n" +
 	"\tpipelines\x18\x05 \x01(\rR\tpipelines\x120\n" +
 	"\x06limits\x18\x06 \x01(\v2\x18.weir.v1.NamespaceLimitsR\x06limits\x12,\n" +
-	"\x04used\x18\a \x01(\v2\x18.weir.v1.NamespaceLimitsR\x04used\"\xb7\x06\n" +
+	"\x04used\x18\a \x01(\v2\x18.weir.v1.NamespaceLimitsR\x04used\"\xf8\x05\n" +
 	"\x0fNamespaceLimits\x12\x19\n" +
 	"\x05slots\x18\x01 \x01(\rH\x00R\x05slots\x88\x01\x01\x12!\n" +
 	"\tpipelines\x18\x02 \x01(\rH\x01R\tpipelines\x88\x01\x01\x12\x1d\n" +
 	"\amodules\x18\x03 \x01(\rH\x02R\amodules\x88\x01\x01\x12&\n" +
-	"\fmodule_bytes\x18\x04 \x01(\x04H\x03R\vmoduleBytes\x88\x01\x01\x12$\n" +
-	"\vguest_share\x18\x05 \x01(\rH\x04R\n" +
-	"guestShare\x88\x01\x01\x12&\n" +
-	"\fguest_memory\x18\x06 \x01(\x04H\x05R\vguestMemory\x88\x01\x01\x12\x19\n" +
-	"\x05hosts\x18\a \x01(\tH\x06R\x05hosts\x88\x01\x01\x12\x1d\n" +
-	"\afolders\x18\b \x01(\tH\aR\afolders\x88\x01\x01\x12&\n" +
-	"\ftotal_memory\x18\t \x01(\x04H\bR\vtotalMemory\x88\x01\x01\x12,\n" +
+	"\fmodule_bytes\x18\x04 \x01(\x04H\x03R\vmoduleBytes\x88\x01\x01\x12&\n" +
+	"\fguest_memory\x18\x06 \x01(\x04H\x04R\vguestMemory\x88\x01\x01\x12\x19\n" +
+	"\x05hosts\x18\a \x01(\tH\x05R\x05hosts\x88\x01\x01\x12&\n" +
+	"\ftotal_memory\x18\t \x01(\x04H\x06R\vtotalMemory\x88\x01\x01\x12,\n" +
 	"\x0fpipeline_memory\x18\n" +
-	" \x01(\x04H\tR\x0epipelineMemory\x88\x01\x01\x12&\n" +
-	"\fquery_memory\x18\v \x01(\x04H\n" +
-	"R\vqueryMemory\x88\x01\x01\x12%\n" +
-	"\vdirectories\x18\f \x01(\tH\vR\vdirectories\x88\x01\x01\x12*\n" +
-	"\x0ecpu_millicores\x18\r \x01(\rH\fR\rcpuMillicores\x88\x01\x01\x12$\n" +
-	"\vtopic_bytes\x18\x0e \x01(\x04H\rR\n" +
+	" \x01(\x04H\aR\x0epipelineMemory\x88\x01\x01\x12&\n" +
+	"\fquery_memory\x18\v \x01(\x04H\bR\vqueryMemory\x88\x01\x01\x12%\n" +
+	"\vdirectories\x18\f \x01(\tH\tR\vdirectories\x88\x01\x01\x12*\n" +
+	"\x0ecpu_millicores\x18\r \x01(\rH\n" +
+	"R\rcpuMillicores\x88\x01\x01\x12$\n" +
+	"\vtopic_bytes\x18\x0e \x01(\x04H\vR\n" +
 	"topicBytes\x88\x01\x01\x123\n" +
-	"\x13read_token_requests\x18\x0f \x01(\tH\x0eR\x11readTokenRequests\x88\x01\x01B\b\n" +
+	"\x13read_token_requests\x18\x0f \x01(\tH\fR\x11readTokenRequests\x88\x01\x01B\b\n" +
 	"\x06_slotsB\f\n" +
 	"\n" +
 	"_pipelinesB\n" +
 	"\n" +
 	"\b_modulesB\x0f\n" +
-	"\r_module_bytesB\x0e\n" +
-	"\f_guest_shareB\x0f\n" +
+	"\r_module_bytesB\x0f\n" +
 	"\r_guest_memoryB\b\n" +
-	"\x06_hostsB\n" +
-	"\n" +
-	"\b_foldersB\x0f\n" +
+	"\x06_hostsB\x0f\n" +
 	"\r_total_memoryB\x12\n" +
 	"\x10_pipeline_memoryB\x0f\n" +
 	"\r_query_memoryB\x0e\n" +
 	"\f_directoriesB\x11\n" +
 	"\x0f_cpu_millicoresB\x0e\n" +
 	"\f_topic_bytesB\x16\n" +
-	"\x14_read_token_requests\"a\n" +
+	"\x14_read_token_requestsJ\x04\b\x05\x10\x06J\x04\b\b\x10\tR\vguest_shareR\afolders\"a\n" +
 	"\x19SetNamespaceLimitsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x120\n" +
 	"\x06limits\x18\x02 \x01(\v2\x18.weir.v1.NamespaceLimitsR\x06limits\"N\n" +

@@ -1802,8 +1802,6 @@ type SearchResponse struct {
 	// The position at which to continue; before is 0 if the search is complete.
 	Before        uint64                 `protobuf:"varint,2,opt,name=before,proto3" json:"before,omitempty"`
 	BeforeRow     uint32                 `protobuf:"varint,3,opt,name=before_row,json=beforeRow,proto3" json:"before_row,omitempty"`
-	Looked        uint64                 `protobuf:"varint,4,opt,name=looked,proto3" json:"looked,omitempty"`                                   // An alias of scanned.
-	BackTo        *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=back_to,json=backTo,proto3" json:"back_to,omitempty"`                      // An alias of oldest_scanned.
 	Scanned       uint64                 `protobuf:"varint,6,opt,name=scanned,proto3" json:"scanned,omitempty"`                                 // The number of records scanned.
 	OldestScanned *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=oldest_scanned,json=oldestScanned,proto3" json:"oldest_scanned,omitempty"` // When the oldest scanned record was stored.
 	unknownFields protoimpl.UnknownFields
@@ -1859,20 +1857,6 @@ func (x *SearchResponse) GetBeforeRow() uint32 {
 		return x.BeforeRow
 	}
 	return 0
-}
-
-func (x *SearchResponse) GetLooked() uint64 {
-	if x != nil {
-		return x.Looked
-	}
-	return 0
-}
-
-func (x *SearchResponse) GetBackTo() *timestamppb.Timestamp {
-	if x != nil {
-		return x.BackTo
-	}
-	return nil
 }
 
 func (x *SearchResponse) GetScanned() uint64 {
@@ -2059,16 +2043,14 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"\x03key\x18\a \x01(\fH\x00R\x03key\x88\x01\x01\x12\x1a\n" +
 	"\bcontains\x18\b \x01(\tR\bcontains\x12\x14\n" +
 	"\x05limit\x18\t \x01(\rR\x05limitB\x06\n" +
-	"\x04_key\"\x9c\x02\n" +
+	"\x04_key\"\xec\x01\n" +
 	"\x0eSearchResponse\x12)\n" +
 	"\arecords\x18\x01 \x03(\v2\x0f.weir.v1.RecordR\arecords\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\x04R\x06before\x12\x1d\n" +
 	"\n" +
-	"before_row\x18\x03 \x01(\rR\tbeforeRow\x12\x16\n" +
-	"\x06looked\x18\x04 \x01(\x04R\x06looked\x123\n" +
-	"\aback_to\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\x06backTo\x12\x18\n" +
+	"before_row\x18\x03 \x01(\rR\tbeforeRow\x12\x18\n" +
 	"\ascanned\x18\x06 \x01(\x04R\ascanned\x12A\n" +
-	"\x0eoldest_scanned\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\roldestScanned*G\n" +
+	"\x0eoldest_scanned\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\roldestScannedJ\x04\b\x04\x10\x05J\x04\b\x05\x10\x06R\x06lookedR\aback_to*G\n" +
 	"\x06Layout\x12\x16\n" +
 	"\x12LAYOUT_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rLAYOUT_FRAMES\x10\x01\x12\x12\n" +
@@ -2148,31 +2130,30 @@ var file_weir_v1_topic_proto_depIdxs = []int32{
 	15, // 16: weir.v1.ReadResponse.records:type_name -> weir.v1.Record
 	26, // 17: weir.v1.SearchRequest.before_time:type_name -> google.protobuf.Timestamp
 	15, // 18: weir.v1.SearchResponse.records:type_name -> weir.v1.Record
-	26, // 19: weir.v1.SearchResponse.back_to:type_name -> google.protobuf.Timestamp
-	26, // 20: weir.v1.SearchResponse.oldest_scanned:type_name -> google.protobuf.Timestamp
-	5,  // 21: weir.v1.TopicService.CreateTopic:input_type -> weir.v1.CreateTopicRequest
-	9,  // 22: weir.v1.TopicService.GetTopic:input_type -> weir.v1.GetTopicRequest
-	11, // 23: weir.v1.TopicService.ListTopics:input_type -> weir.v1.ListTopicsRequest
-	7,  // 24: weir.v1.TopicService.UpdateTopic:input_type -> weir.v1.UpdateTopicRequest
-	13, // 25: weir.v1.TopicService.DeleteTopic:input_type -> weir.v1.DeleteTopicRequest
-	16, // 26: weir.v1.TopicService.Publish:input_type -> weir.v1.PublishRequest
-	19, // 27: weir.v1.TopicService.PublishFrames:input_type -> weir.v1.PublishFramesRequest
-	21, // 28: weir.v1.TopicService.Read:input_type -> weir.v1.ReadRequest
-	23, // 29: weir.v1.TopicService.Search:input_type -> weir.v1.SearchRequest
-	6,  // 30: weir.v1.TopicService.CreateTopic:output_type -> weir.v1.CreateTopicResponse
-	10, // 31: weir.v1.TopicService.GetTopic:output_type -> weir.v1.GetTopicResponse
-	12, // 32: weir.v1.TopicService.ListTopics:output_type -> weir.v1.ListTopicsResponse
-	8,  // 33: weir.v1.TopicService.UpdateTopic:output_type -> weir.v1.UpdateTopicResponse
-	14, // 34: weir.v1.TopicService.DeleteTopic:output_type -> weir.v1.DeleteTopicResponse
-	17, // 35: weir.v1.TopicService.Publish:output_type -> weir.v1.PublishResponse
-	20, // 36: weir.v1.TopicService.PublishFrames:output_type -> weir.v1.PublishFramesResponse
-	22, // 37: weir.v1.TopicService.Read:output_type -> weir.v1.ReadResponse
-	24, // 38: weir.v1.TopicService.Search:output_type -> weir.v1.SearchResponse
-	30, // [30:39] is the sub-list for method output_type
-	21, // [21:30] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	26, // 19: weir.v1.SearchResponse.oldest_scanned:type_name -> google.protobuf.Timestamp
+	5,  // 20: weir.v1.TopicService.CreateTopic:input_type -> weir.v1.CreateTopicRequest
+	9,  // 21: weir.v1.TopicService.GetTopic:input_type -> weir.v1.GetTopicRequest
+	11, // 22: weir.v1.TopicService.ListTopics:input_type -> weir.v1.ListTopicsRequest
+	7,  // 23: weir.v1.TopicService.UpdateTopic:input_type -> weir.v1.UpdateTopicRequest
+	13, // 24: weir.v1.TopicService.DeleteTopic:input_type -> weir.v1.DeleteTopicRequest
+	16, // 25: weir.v1.TopicService.Publish:input_type -> weir.v1.PublishRequest
+	19, // 26: weir.v1.TopicService.PublishFrames:input_type -> weir.v1.PublishFramesRequest
+	21, // 27: weir.v1.TopicService.Read:input_type -> weir.v1.ReadRequest
+	23, // 28: weir.v1.TopicService.Search:input_type -> weir.v1.SearchRequest
+	6,  // 29: weir.v1.TopicService.CreateTopic:output_type -> weir.v1.CreateTopicResponse
+	10, // 30: weir.v1.TopicService.GetTopic:output_type -> weir.v1.GetTopicResponse
+	12, // 31: weir.v1.TopicService.ListTopics:output_type -> weir.v1.ListTopicsResponse
+	8,  // 32: weir.v1.TopicService.UpdateTopic:output_type -> weir.v1.UpdateTopicResponse
+	14, // 33: weir.v1.TopicService.DeleteTopic:output_type -> weir.v1.DeleteTopicResponse
+	17, // 34: weir.v1.TopicService.Publish:output_type -> weir.v1.PublishResponse
+	20, // 35: weir.v1.TopicService.PublishFrames:output_type -> weir.v1.PublishFramesResponse
+	22, // 36: weir.v1.TopicService.Read:output_type -> weir.v1.ReadResponse
+	24, // 37: weir.v1.TopicService.Search:output_type -> weir.v1.SearchResponse
+	29, // [29:38] is the sub-list for method output_type
+	20, // [20:29] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_topic_proto_init() }

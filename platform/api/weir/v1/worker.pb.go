@@ -37,10 +37,8 @@ type Worker struct {
 	Pipelines  []string               `protobuf:"bytes,11,rep,name=pipelines,proto3" json:"pipelines,omitempty"` // The pipelines with tasks on this worker, as NAMESPACE/NAME.
 	// The resource usage of the process. All values are 0 if it has not reported yet or its version does not report
 	// them.
-	ProcessorsUsed   float64 `protobuf:"fixed64,12,opt,name=processors_used,json=processorsUsed,proto3" json:"processors_used,omitempty"` // An alias of cpus_used.
-	Processors       uint32  `protobuf:"varint,13,opt,name=processors,proto3" json:"processors,omitempty"`                                // An alias of cpus.
-	MemoryBytes      uint64  `protobuf:"varint,14,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
-	MemoryLimitBytes uint64  `protobuf:"varint,15,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"` // The memory available to the process; 0 if unknown.
+	MemoryBytes      uint64 `protobuf:"varint,14,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
+	MemoryLimitBytes uint64 `protobuf:"varint,15,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"` // The memory available to the process; 0 if unknown.
 	// When the worker was declared lost, if it did not shut down gracefully and has not returned since; such workers
 	// are listed for a few hours. The pipelines field then lists those that had tasks on it.
 	Lost          *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=lost,proto3" json:"lost,omitempty"`
@@ -156,20 +154,6 @@ func (x *Worker) GetPipelines() []string {
 		return x.Pipelines
 	}
 	return nil
-}
-
-func (x *Worker) GetProcessorsUsed() float64 {
-	if x != nil {
-		return x.ProcessorsUsed
-	}
-	return 0
-}
-
-func (x *Worker) GetProcessors() uint32 {
-	if x != nil {
-		return x.Processors
-	}
-	return 0
 }
 
 func (x *Worker) GetMemoryBytes() uint64 {
@@ -485,7 +469,6 @@ type ClusterController struct {
 	Url         string                 `protobuf:"bytes,3,opt,name=url,proto3" json:"url,omitempty"`
 	Version     string                 `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
 	Voter       bool                   `protobuf:"varint,5,opt,name=voter,proto3" json:"voter,omitempty"`
-	Leads       bool                   `protobuf:"varint,6,opt,name=leads,proto3" json:"leads,omitempty"` // An alias of leader.
 	// When the leader last received a response, if the controller is unreachable.
 	SilentSince   *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=silent_since,json=silentSince,proto3" json:"silent_since,omitempty"`
 	Leader        bool                   `protobuf:"varint,8,opt,name=leader,proto3" json:"leader,omitempty"`
@@ -554,13 +537,6 @@ func (x *ClusterController) GetVersion() string {
 func (x *ClusterController) GetVoter() bool {
 	if x != nil {
 		return x.Voter
-	}
-	return false
-}
-
-func (x *ClusterController) GetLeads() bool {
-	if x != nil {
-		return x.Leads
 	}
 	return false
 }
@@ -831,7 +807,7 @@ var File_weir_v1_worker_proto protoreflect.FileDescriptor
 
 const file_weir_v1_worker_proto_rawDesc = "" +
 	"\n" +
-	"\x14weir/v1/worker.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16weir/v1/pipeline.proto\"\xd0\x04\n" +
+	"\x14weir/v1/worker.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16weir/v1/pipeline.proto\"\xb0\x04\n" +
 	"\x06Worker\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\x04R\x05epoch\x12\x18\n" +
@@ -846,18 +822,15 @@ const file_weir_v1_worker_proto_rawDesc = "" +
 	"registered\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"registered\x12\x1c\n" +
-	"\tpipelines\x18\v \x03(\tR\tpipelines\x12'\n" +
-	"\x0fprocessors_used\x18\f \x01(\x01R\x0eprocessorsUsed\x12\x1e\n" +
-	"\n" +
-	"processors\x18\r \x01(\rR\n" +
-	"processors\x12!\n" +
+	"\tpipelines\x18\v \x03(\tR\tpipelines\x12!\n" +
 	"\fmemory_bytes\x18\x0e \x01(\x04R\vmemoryBytes\x12,\n" +
 	"\x12memory_limit_bytes\x18\x0f \x01(\x04R\x10memoryLimitBytes\x12.\n" +
 	"\x04lost\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x04lost\x12\x1f\n" +
 	"\vlost_reason\x18\x11 \x01(\tR\n" +
 	"lostReason\x12\x1b\n" +
 	"\tcpus_used\x18\x12 \x01(\x01R\bcpusUsed\x12\x12\n" +
-	"\x04cpus\x18\x13 \x01(\rR\x04cpus\"\x14\n" +
+	"\x04cpus\x18\x13 \x01(\rR\x04cpusJ\x04\b\f\x10\rJ\x04\b\r\x10\x0eR\x0fprocessors_usedR\n" +
+	"processors\"\x14\n" +
 	"\x12ListWorkersRequest\"@\n" +
 	"\x13ListWorkersResponse\x12)\n" +
 	"\aworkers\x18\x01 \x03(\v2\x0f.weir.v1.WorkerR\aworkers\":\n" +
@@ -869,16 +842,15 @@ const file_weir_v1_worker_proto_rawDesc = "" +
 	"\x12DrainWorkerRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\">\n" +
 	"\x13DrainWorkerResponse\x12'\n" +
-	"\x06worker\x18\x01 \x01(\v2\x0f.weir.v1.WorkerR\x06worker\"\xf5\x01\n" +
+	"\x06worker\x18\x01 \x01(\v2\x0f.weir.v1.WorkerR\x06worker\"\xec\x01\n" +
 	"\x11ClusterController\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12!\n" +
 	"\fraft_address\x18\x02 \x01(\tR\vraftAddress\x12\x10\n" +
 	"\x03url\x18\x03 \x01(\tR\x03url\x12\x18\n" +
 	"\aversion\x18\x04 \x01(\tR\aversion\x12\x14\n" +
-	"\x05voter\x18\x05 \x01(\bR\x05voter\x12\x14\n" +
-	"\x05leads\x18\x06 \x01(\bR\x05leads\x12=\n" +
+	"\x05voter\x18\x05 \x01(\bR\x05voter\x12=\n" +
 	"\fsilent_since\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\vsilentSince\x12\x16\n" +
-	"\x06leader\x18\b \x01(\bR\x06leader\"\x18\n" +
+	"\x06leader\x18\b \x01(\bR\x06leaderJ\x04\b\x06\x10\aR\x05leads\"\x18\n" +
 	"\x16ListControllersRequest\"W\n" +
 	"\x17ListControllersResponse\x12<\n" +
 	"\vcontrollers\x18\x01 \x03(\v2\x1a.weir.v1.ClusterControllerR\vcontrollers\"I\n" +

@@ -147,5 +147,5 @@ func whenAsleep(after time.Duration) string {
 
 // setStartsEmpty sets the field starts_empty and its alias.
 func setStartsEmpty(diff *weirv1.DiffPipelineResponse, names []string) {
-	diff.StartsEmpty, diff.BeginsEmpty = names, names
+	diff.StartsEmpty = names
 }

@@ -38,7 +38,7 @@ func (s *Service) Revisions(ctx context.Context, r *weirv1.ListRevisionsRequest)
 		}
 		m := &weirv1.PipelineRevision{
 			Revision: k.Number(), Applied: pipelines.Timestamp(k.Revision.Applied), Modules: pipelines.ModuleReferences(state, p.Namespace, k.Revision.Modules),
-			Parallelism: uint32(k.Revision.Slots()), Current: p.Current.Covers(k.Number()), RollbackTo: k.Again, Again: k.Again, Canary: uint32(k.Revision.Canary),
+			Parallelism: uint32(k.Revision.Slots()), Current: p.Current.Covers(k.Number()), RollbackTo: k.Again, Canary: uint32(k.Revision.Canary),
 		}
 		if k.By != auth.Loopback {
 			m.By = k.By

@@ -39,7 +39,7 @@ func (s *Service) Explain(ctx context.Context, r *weirv1.ExplainPipelineRequest)
 		facts.Workflows = s.Options.Workflows(ctx, p)
 	}
 	for _, c := range diagnose.Explain(facts) {
-		m := &weirv1.Cause{Code: c.Kind.Code(), Reason: string(c.Kind), Text: c.Text, Hint: c.Do, Operator: c.Operator, Partition: c.Partition, Key: c.Key}
+		m := &weirv1.Cause{Code: string(c.Kind), Text: c.Text, Hint: c.Do, Operator: c.Operator, Partition: c.Partition, Key: c.Key}
 		if !c.Since.IsZero() {
 			m.Since = pipelines.Timestamp(c.Since.UnixMicro())
 		}

@@ -123,11 +123,10 @@ func (s *Service) History(_ context.Context, r *weirv1.GetHistoryRequest) (*weir
 		h := &points[i]
 		out.Read, out.Written = append(out.Read, h.Read/span), append(out.Written, h.Written/span)
 		out.Lag, out.DeadLetters = append(out.Lag, h.Lag), append(out.DeadLetters, h.Dead)
-		out.Busy, out.Held = append(out.Busy, min(h.Busy/span, 1)), append(out.Held, min(h.Held/span, 1))
+		out.Busy, out.Backpressured = append(out.Busy, min(h.Busy/span, 1)), append(out.Backpressured, min(h.Held/span, 1))
 		out.Delay, out.StateBytes, out.Tasks = append(out.Delay, h.Delay), append(out.StateBytes, h.State), append(out.Tasks, h.Tasks)
 		out.CheckpointMs = append(out.CheckpointMs, h.Took)
 	}
-	out.Backpressured = out.Held
 	for _, e := range s.history.Events(p.UID) {
 		out.Events = append(out.Events, &weirv1.HistoryEvent{Kind: eventKinds[e.Kind], Time: pipelines.Timestamp(e.At), Text: e.Text, Revision: e.Revision, Attempt: e.Attempt})
 	}

@@ -166,7 +166,7 @@ affinity: {{ toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
-{{/* workers.most is an alias of workers.maxReplicas. */}}
 {{- define "weir.maxWorkers" -}}
-{{ .Values.workers.maxReplicas | default .Values.workers.most | default 0 }}
+{{- if hasKey .Values.workers "most" }}{{ fail "unknown value workers.most; use workers.maxReplicas instead" }}{{ end -}}
+{{ .Values.workers.maxReplicas | default 0 }}
 {{- end }}

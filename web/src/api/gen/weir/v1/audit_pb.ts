@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/audit.proto.
  */
 export const file_weir_v1_audit: GenFile = /*@__PURE__*/
-  fileDesc("ChN3ZWlyL3YxL2F1ZGl0LnByb3RvEgd3ZWlyLnYxIk0KEFJlYWRBdWRpdFJlcXVlc3QSKQoFc2luY2UYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBmZvbGxvdxgCIAEoCCI5ChFSZWFkQXVkaXRSZXNwb25zZRIkCgdlbnRyaWVzGAEgAygLMhMud2Vpci52MS5BdWRpdEVudHJ5ItsBCgpBdWRpdEVudHJ5EigKBHRpbWUYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgsKA3dobxgCIAEoCRIMCgRyb2xlGAMgASgJEg4KBm1ldGhvZBgEIAEoCRIRCgluYW1lc3BhY2UYBSABKAkSDgoGdGFyZ2V0GAYgASgJEg8KB291dGNvbWUYByABKAkSDgoGcmVtb3RlGAggASgJEhUKDWZvcndhcmRlZF9mb3IYCSABKAkSDQoFY291bnQYCiABKA0SDgoGY2FsbGVyGAsgASgJMlQKDEF1ZGl0U2VydmljZRJECglSZWFkQXVkaXQSGS53ZWlyLnYxLlJlYWRBdWRpdFJlcXVlc3QaGi53ZWlyLnYxLlJlYWRBdWRpdFJlc3BvbnNlMAFCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
+  fileDesc("ChN3ZWlyL3YxL2F1ZGl0LnByb3RvEgd3ZWlyLnYxIk0KEFJlYWRBdWRpdFJlcXVlc3QSKQoFc2luY2UYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBmZvbGxvdxgCIAEoCCI5ChFSZWFkQXVkaXRSZXNwb25zZRIkCgdlbnRyaWVzGAEgAygLMhMud2Vpci52MS5BdWRpdEVudHJ5ItkBCgpBdWRpdEVudHJ5EigKBHRpbWUYASABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBHJvbGUYAyABKAkSDgoGbWV0aG9kGAQgASgJEhEKCW5hbWVzcGFjZRgFIAEoCRIOCgZ0YXJnZXQYBiABKAkSDwoHb3V0Y29tZRgHIAEoCRIOCgZyZW1vdGUYCCABKAkSFQoNZm9yd2FyZGVkX2ZvchgJIAEoCRINCgVjb3VudBgKIAEoDRIOCgZjYWxsZXIYCyABKAlKBAgCEANSA3dobzJUCgxBdWRpdFNlcnZpY2USRAoJUmVhZEF1ZGl0Ehkud2Vpci52MS5SZWFkQXVkaXRSZXF1ZXN0Ghoud2Vpci52MS5SZWFkQXVkaXRSZXNwb25zZTABQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message weir.v1.ReadAuditRequest
@@ -65,13 +65,6 @@ export type AuditEntry = Message<"weir.v1.AuditEntry"> & {
    * @generated from field: google.protobuf.Timestamp time = 1;
    */
   time?: Timestamp | undefined;
-
-  /**
-   * An alias of caller.
-   *
-   * @generated from field: string who = 2;
-   */
-  who: string;
 
   /**
    * @generated from field: string role = 3;

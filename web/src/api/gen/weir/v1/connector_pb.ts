@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/connector.proto.
  */
 export const file_weir_v1_connector: GenFile = /*@__PURE__*/
-  fileDesc("Chd3ZWlyL3YxL2Nvbm5lY3Rvci5wcm90bxIHd2Vpci52MSI3ChRUcnlDb25uZWN0b3JzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEZmlsZRgCIAEoCSJkChVUcnlDb25uZWN0b3JzUmVzcG9uc2USIgoIcHJvYmxlbXMYASADKAsyEC53ZWlyLnYxLlByb2JsZW0SJwoGdHJpYWxzGAIgAygLMhcud2Vpci52MS5Db25uZWN0b3JUcmlhbCKpAQoOQ29ubmVjdG9yVHJpYWwSEAoIb3BlcmF0b3IYASABKAkSDAoEcm9sZRgCIAEoCRIRCgljb25uZWN0b3IYAyABKAkSCgoCYXQYBCABKAkSCwoDc2F3GAUgASgJEgwKBHJvd3MYBiADKAkSDwoHcHJvYmxlbRgHIAEoCRIMCgRoaW50GAggASgJEg4KBnRhcmdldBgJIAEoCRIOCgZyZXN1bHQYCiABKAkyYgoQQ29ubmVjdG9yU2VydmljZRJOCg1UcnlDb25uZWN0b3JzEh0ud2Vpci52MS5UcnlDb25uZWN0b3JzUmVxdWVzdBoeLndlaXIudjEuVHJ5Q29ubmVjdG9yc1Jlc3BvbnNlQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_weir_v1_pipeline]);
+  fileDesc("Chd3ZWlyL3YxL2Nvbm5lY3Rvci5wcm90bxIHd2Vpci52MSI3ChRUcnlDb25uZWN0b3JzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEZmlsZRgCIAEoCSJkChVUcnlDb25uZWN0b3JzUmVzcG9uc2USIgoIcHJvYmxlbXMYASADKAsyEC53ZWlyLnYxLlByb2JsZW0SJwoGdHJpYWxzGAIgAygLMhcud2Vpci52MS5Db25uZWN0b3JUcmlhbCKlAQoOQ29ubmVjdG9yVHJpYWwSEAoIb3BlcmF0b3IYASABKAkSDAoEcm9sZRgCIAEoCRIRCgljb25uZWN0b3IYAyABKAkSDAoEcm93cxgGIAMoCRIPCgdwcm9ibGVtGAcgASgJEgwKBGhpbnQYCCABKAkSDgoGdGFyZ2V0GAkgASgJEg4KBnJlc3VsdBgKIAEoCUoECAQQBUoECAUQBlICYXRSA3NhdzJiChBDb25uZWN0b3JTZXJ2aWNlEk4KDVRyeUNvbm5lY3RvcnMSHS53ZWlyLnYxLlRyeUNvbm5lY3RvcnNSZXF1ZXN0Gh4ud2Vpci52MS5UcnlDb25uZWN0b3JzUmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_weir_v1_pipeline]);
 
 /**
  * @generated from message weir.v1.TryConnectorsRequest
@@ -84,20 +84,6 @@ export type ConnectorTrial = Message<"weir.v1.ConnectorTrial"> & {
    * @generated from field: string connector = 3;
    */
   connector: string;
-
-  /**
-   * An alias of target.
-   *
-   * @generated from field: string at = 4;
-   */
-  at: string;
-
-  /**
-   * An alias of result.
-   *
-   * @generated from field: string saw = 5;
-   */
-  saw: string;
 
   /**
    * Sample rows from a source, as JSON.
