@@ -92,7 +92,7 @@ func TestThreeVotersElectAnotherLeaderWhenTheirsEndsAndWritesGoOn(t *testing.T) 
 	if next == leader {
 		t.Error("the closed node took a write")
 	}
-	for ctx.Err() == nil && (rest[0].View().Revision != 21 || rest[1].View().Revision != 21) {
+	for ctx.Err() == nil && (rest[0].View().Revision != 22 || rest[1].View().Revision != 22) {
 		settle(ctx)
 	}
 	x, _ := rest[0].Backup()
@@ -101,7 +101,7 @@ func TestThreeVotersElectAnotherLeaderWhenTheirsEndsAndWritesGoOn(t *testing.T) 
 		t.Error("two nodes that applied the same log differ")
 	}
 	reopened := open(t, leader.options)
-	for ctx.Err() == nil && reopened.View().Revision != 21 {
+	for ctx.Err() == nil && reopened.View().Revision != 22 {
 		settle(ctx)
 	}
 	if ctx.Err() != nil {
@@ -125,13 +125,16 @@ func TestANodeJoinsARunningClusterFromItsImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	other := freePort(t)
+	if _, err := first.Propose(ctx, &catalog.PutNode{ID: "b", RaftAddress: other}); err != nil {
+		t.Fatal(err)
+	}
 	second := open(t, Options{NodeID: "b", DataDir: t.TempDir(), Bind: other, Start: StartJoin})
 	updates := make(chan Update, 100)
 	go func() {
 		defer close(updates)
 		for u := range second.Watch(ctx, 0) {
 			updates <- u
-			if u.State.Revision == 30 {
+			if u.State.Revision == 32 {
 				return
 			}
 		}
@@ -143,7 +146,7 @@ func TestANodeJoinsARunningClusterFromItsImage(t *testing.T) {
 	for u := range updates {
 		last = u
 	}
-	if last.State == nil || last.State.Revision != 30 {
+	if last.State == nil || last.State.Revision != 32 {
 		t.Fatalf("the new node saw %+v", last)
 	}
 	members, err := first.Members()

@@ -83,8 +83,9 @@ func TestAFollowerKilledDuringASnapshotInstallRestarts(t *testing.T) {
 			rest = append(rest, n)
 		}
 	}
-	until := func(revision uint64) {
+	until := func(writes uint64) {
 		t.Helper()
+		revision := writes + 1 // the first revision sets the format
 		for ctx.Err() == nil && late.View().Revision != revision {
 			settle(ctx)
 		}

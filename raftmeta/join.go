@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // The poll interval and the timeouts for adding a node.
@@ -153,12 +151,11 @@ func (n *Node) catchUp(ctx context.Context, id, address string) error {
 	}
 }
 
-// introduced reports whether a node supports the catalog's level. An older version stops at the entry that raised the level,
+// introduced reports whether a node supports the catalog's format. An older release stops at the entry that raised the format,
 // and never registers its addresses.
 func (n *Node) introduced(id, address string) bool {
-	view := n.View()
-	known, ok := view.Node(id)
-	return view.Settings.Level == catalog.LevelReleased || ok && known.RaftAddress == address
+	known, ok := n.View().Node(id)
+	return ok && known.RaftAddress == address
 }
 
 func (n *Node) header() raft.RPCHeader {

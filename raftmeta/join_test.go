@@ -86,14 +86,14 @@ func TestANodeThatStopsRespondingWhileCatchingUpGetsNoVote(t *testing.T) {
 	})
 }
 
-// From level 1 on, a node must confirm that it supports the catalog. An older node stops at the entry that raised the level,
+// A node must confirm that it supports the catalog. An older node stops at the entry that raised the format,
 // possibly just after receiving it.
-func TestANodeThatDoesNotSupportTheLevelGetsNoVote(t *testing.T) {
+func TestANodeThatDoesNotSupportTheFormatGetsNoVote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		first := open(t, Options{NodeID: "a", DataDir: t.TempDir(), Transport: net.Join("a")})
 		second := open(t, Options{NodeID: "b", DataDir: t.TempDir(), Transport: net.Join("b"), Start: StartJoin})
-		if err := errors.Join(first.Ready(within(t)), first.Raise(t.Context(), catalog.LevelJoin)); err != nil {
+		if err := first.Ready(within(t)); err != nil {
 			t.Fatal(err)
 		}
 		if err := first.AddVoter(t.Context(), "b", "b"); !errors.Is(err, ErrJoin) || !strings.Contains(err.Error(), "has not registered its addresses") {

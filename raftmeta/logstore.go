@@ -19,7 +19,8 @@ const maxJournalBytes = 512 << 10
 // five pages. A journal record contains the entries of one call, each as | index 8 | length 4 | record of store |.
 type logStore struct {
 	*store
-	// useJournal reports whether the catalog level allows a journal. An older build stops at the entry that raised the level.
+	// useJournal is false until the entry that upgrades an outdated catalog is in the database. A release that does not
+	// read the journal then stops at that entry, instead of missing the newest ones.
 	useJournal func() bool
 
 	writing sync.Mutex // guards the next two fields, and is held to change recent

@@ -31,6 +31,7 @@ type Node struct {
 	transfers atomic.Int32 // leadership transfers in progress, which keep new entries out of the log
 	proposals chan *proposal
 	leading   chan bool
+	upgrading chan struct{} // held during upgradeOutdated
 
 	down     chan struct{} // closed when Raft has ended by Close
 	closing  chan struct{} // closed when no further proposal is taken
@@ -57,13 +58,13 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		return nil, fmt.Errorf("cannot open node %s: %w", o.NodeID, err)
 	}
 	m := newMachine()
-	logs, err := openLogStore(o.DataDir, func() bool { return m.view.Load().Settings.Level >= catalog.LevelJournals })
+	logs, err := openLogStore(o.DataDir, func() bool { return !m.view.Load().Settings.Outdated() })
 	if err != nil {
 		return nil, err
 	}
 	n := &Node{
 		options: o, machine: m, store: logs, contact: contact{silent: map[raft.ServerID]time.Time{}},
-		proposals: make(chan *proposal, maxGroup), leading: make(chan bool, 1), down: make(chan struct{}), closing: make(chan struct{}), ended: make(chan struct{}),
+		proposals: make(chan *proposal, maxGroup), leading: make(chan bool, 1), upgrading: make(chan struct{}, 1), down: make(chan struct{}), closing: make(chan struct{}), ended: make(chan struct{}),
 	}
 	if err := n.start(); err != nil {
 		return nil, errors.Join(fmt.Errorf("cannot open node %s: %w", o.NodeID, err), logs.Close())
@@ -236,8 +237,16 @@ func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }
 // Applied is the number of the newest entry of the log that this node has applied.
 func (n *Node) Applied() uint64 { return n.raft.AppliedIndex() }
 
-// Barrier returns when everything that was committed before it is in View. Only the leader can.
+// Barrier returns when everything that was committed before it is in View, and the catalog is not outdated. Only the
+// leader can call it.
 func (n *Node) Barrier(ctx context.Context) error {
+	if err := n.barrier(ctx); err != nil {
+		return err
+	}
+	return n.upgradeOutdated(ctx)
+}
+
+func (n *Node) barrier(ctx context.Context) error {
 	if n.transfers.Load() > 0 {
 		return n.notLeader()
 	}

@@ -81,8 +81,8 @@ func TestWhatWasProposedIsThereAfterReopeningInTheSameProcess(t *testing.T) {
 		t.Errorf("propose on a closed node: %v", err)
 	}
 	n = alone(t, dir)
-	if got := n.View().Revision; got != 51 {
-		t.Errorf("revision %d after reopening, want 51", got)
+	if got := n.View().Revision; got != 52 {
+		t.Errorf("revision %d after reopening, want 52", got)
 	}
 	if after, _ := n.Backup(); string(after) == string(before) {
 		t.Error("the entry after the image is missing")
@@ -201,11 +201,11 @@ func TestAWatcherSeesEveryChangeOnceAndASlowOneTheFinalState(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for u := range n.Watch(ctx, 0) {
+		for u := range n.Watch(ctx, 1) { // revision 1 sets the format
 			for _, c := range u.Changes {
 				seen[c.Key]++
 			}
-			if u.State.Revision == total {
+			if u.State.Revision == total+1 {
 				return
 			}
 		}
@@ -219,7 +219,7 @@ func TestAWatcherSeesEveryChangeOnceAndASlowOneTheFinalState(t *testing.T) {
 	if len(seen) != total {
 		t.Errorf("%d of %d changes were seen", len(seen), total)
 	}
-	for u := range n.Watch(ctx, 10) { // late: everything at once
+	for u := range n.Watch(ctx, 11) { // late: everything at once
 		if len(u.Changes) != total-10 || u.Resync {
 			t.Errorf("a late watcher saw %d changes, resync %t", len(u.Changes), u.Resync)
 		}
@@ -228,7 +228,7 @@ func TestAWatcherSeesEveryChangeOnceAndASlowOneTheFinalState(t *testing.T) {
 	n.machine.mu.Lock()
 	n.machine.history = n.machine.history[total-5:]
 	n.machine.mu.Unlock()
-	for u := range n.Watch(ctx, 10) {
+	for u := range n.Watch(ctx, 11) {
 		if !u.Resync {
 			t.Error("a watcher behind the history was not told to look at everything")
 		}
@@ -262,8 +262,8 @@ func TestAnImageIsWrittenWhenTheLogHasGrownAndEndsIt(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if got := alone(t, dir).View().Revision; got != 300 {
-		t.Errorf("revision %d after the log was cut, want 300", got)
+	if got := alone(t, dir).View().Revision; got != 301 {
+		t.Errorf("revision %d after the log was cut, want 301", got)
 	}
 }
 

@@ -69,9 +69,8 @@ type Options struct {
 	ImageEntries uint64
 	TrailingLogs uint64
 	ApplyTimeout time.Duration
-	// Survey asks every other process of the cluster whether it knows a level of the
-	// catalog, and refuses with the names of those that do not. Nil: there are no others.
-	Survey func(ctx context.Context, level int) error
+	// Survey returns an error that names the other processes that do not support catalog.Format. It is nil if there are none.
+	Survey func(ctx context.Context) error
 	Logger *slog.Logger
 }
 

@@ -30,12 +30,12 @@ func (n *Node) Propose(ctx context.Context, c catalog.Command) (catalog.Result, 
 
 // ProposeAll applies commands one after the other in one entry, which they may
 // share with those of other callers. Each has its own outcome: a refused one does not undo the others.
-// What needs a higher level than the catalog has is refused before it enters the log; see Raise.
+// A command that the previous release cannot read is preceded by RequireFormat.
 func (n *Node) ProposeAll(ctx context.Context, commands ...catalog.Command) ([]Outcome, error) {
 	if len(commands) == 0 {
 		return nil, nil
 	}
-	if err := n.within(commands); err != nil {
+	if err := n.admit(ctx, commands); err != nil {
 		return nil, err
 	}
 	return n.propose(ctx, commands...)

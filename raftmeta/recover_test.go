@@ -19,7 +19,7 @@ func TestOneOfThreeNodesRecoversAloneWhenTheOthersAreLost(t *testing.T) {
 		write(t, ctx, nodes, i)
 	}
 	for _, n := range nodes {
-		for ctx.Err() == nil && n.View().Revision != 5 {
+		for ctx.Err() == nil && n.View().Revision != 6 {
 			settle(ctx)
 		}
 	}
@@ -53,6 +53,9 @@ func TestOneOfThreeNodesRecoversAloneWhenTheOthersAreLost(t *testing.T) {
 	}
 	deciding(t, alone, 5)
 	joiner := open(t, Options{NodeID: "d", DataDir: t.TempDir(), Bind: freePort(t), Start: StartJoin})
+	if _, err := alone.Propose(ctx, &catalog.PutNode{ID: "d", RaftAddress: joiner.options.Bind}); err != nil {
+		t.Fatal(err)
+	}
 	if err := alone.AddVoter(ctx, "d", joiner.options.Bind); err != nil {
 		t.Errorf("another cannot join: %v", err)
 	}

@@ -28,8 +28,8 @@ func TestReadyWaitsUntilAFollowerHasReplayedItsLog(t *testing.T) {
 		}()
 	}
 	for range nodes {
-		if revision := <-revisions; revision != writes {
-			t.Errorf("a node is ready at revision %d, want %d", revision, writes)
+		if revision := <-revisions; revision != writes+1 { // the first revision sets the format
+			t.Errorf("a node is ready at revision %d, want %d", revision, writes+1)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func BenchmarkTickOverAThousandJobs(b *testing.B) {
 func BenchmarkCommitOfAHundredAmongFourThousand(b *testing.B) {
 	_, state, _ := running(b, 4000)
 	for i := range 4000 {
-		state, _, _ = state.Apply(&catalog.ReserveCheckpoints{At: 1, UID: fmt.Sprintf("p%d", i+1), Count: catalog.MaxReservation})
+		state, _, _ = state.Apply(&catalog.ReserveCheckpoints{At: 1, UID: fmt.Sprintf("p%d", i+1), Count: 1 << 20})
 	}
 	id := uint64(1)
 	for b.Loop() {

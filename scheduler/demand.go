@@ -84,7 +84,7 @@ func (j *job) open(request uint64) bool { return j.p.Job.Last != nil && request 
 
 // paced reports whether pacing replaces the default interval and pause of a job.
 func (c *Core) paced(j *job) bool {
-	return c.cpus > 0 && j.p.Current.IntervalMs == 0 && c.view.Settings.Level >= catalog.LevelWorkerStorage
+	return c.cpus > 0 && j.p.Current.IntervalMs == 0
 }
 
 // onDemand reports whether requests that are not urgent cause checkpoints. A revision on trial keeps the full interval,
@@ -230,7 +230,7 @@ func (j *job) visible() bool {
 // overtakes reports whether a checkpoint stops waiting for the publication of the last one. That is safe, because a sink's
 // snapshot contains all of its unpublished output. Restored output must come first, because other tasks may publish it.
 func (c *Core) overtakes(j *job, cp *checkpoint) bool {
-	return c.view.Settings.Level >= catalog.LevelRetainedOutput && cp.kind == Periodic && cp.commit.Prepared &&
+	return cp.kind == Periodic && cp.commit.Prepared &&
 		j.p.Job.Last.Attempt == cp.attempt && !j.visible() && c.now-j.coordinator.ended >= overtakeAfter
 }
 

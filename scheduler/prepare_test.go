@@ -4,14 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // Loading large state can take longer than any limit. The job keeps running while its worker reports progress, and moves once
 // the worker has not reported for a long time.
 func TestAJobKeepsRunningWhileStateIsLoadedForItsNextAttempt(t *testing.T) {
-	s := &script{t: t, state: catalog.New(), core: New(), now: second}
+	s := &script{t: t, state: newCatalog(), core: New(), now: second}
 	for line := range strings.Lines("worker w1 1\nlead\npipeline p widths=1\nready p1 1\nat 1200\nack p1 1 1\nmanifest p1 1\npipeline p widths=1\nhears p1 1") {
 		s.line(strings.TrimSuffix(line, "\n"))
 	}

@@ -109,7 +109,7 @@ func digest(n uint64) catalog.Digest {
 }
 
 func (w *world) register(id string, slots int) {
-	r := w.must(&catalog.RegisterWorker{At: w.now, ID: id, Address: "x", Node: id, Slots: slots, Version: "1", Level: catalog.HighestLevel})
+	r := w.must(&catalog.RegisterWorker{At: w.now, ID: id, Address: "x", Node: id, Slots: slots, Version: "1", Level: catalog.Format})
 	w.workers[r.Number] = &fakeWorker{id: id, progress: map[string]uint64{}, attempts: map[string]uint64{}}
 }
 
@@ -437,7 +437,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		t: t, rng: rand.New(rand.NewPCG(seed, 1)), state: catalog.New(), core: New(), now: second, workers: make(map[uint64]*fakeWorker),
 		flying: make(map[string]uint64), triggered: make(map[string]uint64), aborted: make(map[string]map[uint64]bool), bounded: make(map[string]bool), unsafe: seed%2 == 0,
 	}
-	w.must(&catalog.RaiseLevel{At: w.now, Level: catalog.HighestLevel})
+	w.must(&catalog.RaiseLevel{At: w.now, Level: catalog.Format})
 	for i := range 3 {
 		r := w.must(&catalog.ApplyPipeline{At: w.now, Namespace: "default", Name: fmt.Sprintf("job%d", i), Revision: catalog.Revision{
 			Graph: digest(1), Spec: digest(2), Widths: []int{2, 1 + i}, Delivery: catalog.ExactlyOnce, TimeoutMs: 5000, Retain: i,

@@ -17,5 +17,5 @@ func (c *Core) reserve(j *job) {
 		count += uint64(max(c.at()-since, 0) / (second / idsPerSecond))
 	}
 	j.reserving = true
-	c.propose(forReserve, j.uid, &catalog.ReserveCheckpoints{At: c.at(), UID: j.uid, Count: min(count, c.view.Settings.ReservationLimit())})
+	c.propose(forReserve, j.uid, &catalog.ReserveCheckpoints{At: c.at(), UID: j.uid, Count: min(count, catalog.MaxReservation)})
 }

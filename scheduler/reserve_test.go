@@ -40,7 +40,7 @@ func firstID(t *testing.T, state *catalog.State, now int64) uint64 {
 func TestARestoredCatalogDoesNotReuseCheckpointIDs(t *testing.T) {
 	const busiest = 100 // checkpoints per second
 	_, backup, now := running(t, 1)
-	backup, _, err := backup.Apply(&catalog.RaiseLevel{At: 1, Level: catalog.LevelAccessOptions, Worker: 1})
+	backup, _, err := backup.Apply(&catalog.RaiseLevel{At: 1, Level: catalog.Format, Worker: 1})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,8 +2,6 @@ package scheduler
 
 import (
 	"slices"
-
-	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // DefaultRoundsFrom is the number of busy jobs from which rounds pay off.
@@ -38,7 +36,7 @@ func (c *Core) RoundsFrom(jobs int) { c.roundsFrom = int64(jobs) }
 
 // inRounds reports whether on-demand checkpoints start only at ticks.
 func (c *Core) inRounds() bool {
-	return c.roundsFrom > 0 && c.cpus > 0 && c.busy >= c.roundsFrom && c.view.Settings.Level >= catalog.LevelJournals
+	return c.roundsFrom > 0 && c.cpus > 0 && c.busy >= c.roundsFrom
 }
 
 // atRoundShare returns the time in which the rounds' share of the CPUs provides some CPU time.

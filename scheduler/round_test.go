@@ -29,7 +29,7 @@ func newFleet(t *testing.T, jobs int) *fleet {
 	f.core, f.state, f.now = running(t, jobs)
 	f.core.OnDemand(2)
 	f.core.RoundsFrom(DefaultRoundsFrom)
-	f.step(f.apply(&catalog.RaiseLevel{At: 1, Level: catalog.HighestLevel, Worker: 1}))
+	f.step(f.apply(&catalog.RaiseLevel{At: 1, Level: catalog.Format, Worker: 1}))
 	return f
 }
 

@@ -30,7 +30,7 @@ func TestScriptsGiveTheActionsThatTheyName(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s := &script{t: t, state: catalog.New(), core: New(), now: second}
+			s := &script{t: t, state: newCatalog(), core: New(), now: second}
 			for line := range strings.Lines(string(want)) {
 				if !strings.HasPrefix(line, "    ") {
 					s.line(strings.TrimRight(line, "\n"))
@@ -232,12 +232,6 @@ func (s *script) line(line string) {
 		s.lost = f[1] == "answers"
 	case "worker":
 		s.apply(&catalog.RegisterWorker{At: s.now, ID: f[1], Slots: int(s.number(f[2])), Node: arg(3), Level: s.state.Settings.Level})
-	case "level": // what the catalog can do at its highest one
-		newest := uint64(0)
-		for w := range s.state.Workers() {
-			newest = max(newest, w.Epoch)
-		}
-		s.apply(&catalog.RaiseLevel{At: s.now, Level: catalog.HighestLevel, Worker: newest})
 	case "limit":
 		s.apply(&catalog.SetLimits{At: s.now, Namespace: "default", Limits: catalog.LimitChange{Slots: new(int(s.number(f[1])))}})
 	case "drain":
@@ -380,4 +374,10 @@ func (s *script) pipeline(f []string) {
 		}
 	}
 	s.apply(&catalog.ApplyPipeline{At: s.now, Namespace: "default", Name: f[1], Revision: rev, ByLoad: byLoad, Alike: alike, Asleep: asleep})
+}
+
+// newCatalog returns an empty catalog in this release's format.
+func newCatalog() *catalog.State {
+	state, _, _ := catalog.New().Apply(&catalog.RaiseLevel{Level: catalog.Format})
+	return state
 }

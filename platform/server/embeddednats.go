@@ -64,7 +64,7 @@ func (s *process) startNATS(ctx context.Context) (err error) {
 	o := embednats.Options{
 		DataDir: filepath.Join(s.options.DataDir, "nats"), Name: s.options.NodeID, AcknowledgeEarly: s.options.Durability == Interval, Memory: s.memory,
 		Listen: s.options.NATSListen, RequireTokens: s.options.natsRequiresTokens(), MaxStoreBytes: s.options.LogBytes, Log: s.options.Log.With("part", "nats"),
-		UseJournal: func() bool { return s.opened.Load() && s.node.View().Settings.Level >= catalog.LevelJournals },
+		UseJournal: func() bool { return s.opened.Load() },
 	}
 	if !s.gated {
 		o.IsOwner = localuser.IsOwner

@@ -74,7 +74,7 @@ func (s *process) inventory(ctx context.Context) (storeInventory, error) {
 	}
 	maps.DeleteFunc(byUID, func(uid string, _ *uidObjects) bool { return s.savepoints.Importing(uid) || s.backup.Staging(uid) })
 	view := s.node.View()
-	saved, named, deleted := map[string]bool{}, map[string]bool{}, s.deletedUIDs(view)
+	saved, named, deleted := map[string]bool{}, map[string]bool{}, deletedUIDs(view)
 	for sp := range view.Savepoints() {
 		saved[sp.UID], named[savepointName(sp)] = true, true
 	}
@@ -108,13 +108,10 @@ func hasOwner(view *catalog.State, uid string) bool {
 }
 
 // deletedUIDs returns the UIDs whose deletion the catalog or this process has recorded.
-func (s *process) deletedUIDs(view *catalog.State) map[string]bool {
+func deletedUIDs(view *catalog.State) map[string]bool {
 	deleted := map[string]bool{}
 	for uid := range view.Deleted() {
 		deleted[uid] = true
-	}
-	for uid := range s.deletedHere.Range {
-		deleted[uid.(string)] = true
 	}
 	return deleted
 }

@@ -35,6 +35,9 @@ const electedWithin = 3 * time.Second
 // sayAfter is how long a controller waits to be added before it says so.
 const sayAfter = time.Second
 
+// surveyEvery is how often the leader checks whether a rolling upgrade has reached all processes.
+const surveyEvery = time.Second
+
 // handOverLimit bounds how long a leader that ends looks for another.
 const handOverLimit = 3 * time.Second
 
@@ -89,6 +92,7 @@ func (s *process) lead(ctx, running context.Context) error {
 	s.tasks.Go(func() { s.verifier.Run(running) })
 	s.tasks.Go(func() { s.pipelines.Resync.RunRepairs(running, s.verifier.Repair) })
 	s.tasks.Go(func() { s.announce(running) })
+	s.tasks.Go(func() { s.completeUpgrade(running) })
 	return nil
 }
 
@@ -142,8 +146,6 @@ func (s *process) found(ctx context.Context) error {
 		init := &catalog.InitCluster{At: time.Now().UnixMicro(), ClusterID: hex.EncodeToString(id[:]), ExchangeKey: hex.EncodeToString(key[:])}
 		if settings.ClusterID != "" {
 			init.ClusterID = settings.ClusterID
-		} else if err := s.node.RaiseNew(ctx); err != nil && !errors.Is(err, catalog.ErrOlder) {
-			return err // a new cluster has every feature, so that using one does not require all processes to be available
 		}
 		if _, err := s.node.Propose(ctx, init); err != nil {
 			return err
@@ -197,10 +199,23 @@ func (s *process) announceOnce(ctx context.Context, me catalog.PutNode) error {
 	return nil
 }
 
-// survey asks the other processes of the cluster whether they know a level of the catalog.
-func (s *process) survey(ctx context.Context, level int) error {
+// survey returns an error that names the other processes that run an earlier release.
+func (s *process) survey(ctx context.Context) error {
 	all := cluster.Survey{Members: s.node.Members, View: s.node.View, Client: s.toWorkers, Self: s.advertised()}
-	return all.Ask(ctx, level)
+	return all.Ask(ctx)
+}
+
+// completeUpgrade raises the catalog to this release's format as soon as all processes support it.
+func (s *process) completeUpgrade(ctx context.Context) {
+	for reported := ""; s.node.View().Settings.Level < catalog.Format; {
+		if err := s.node.RequireFormat(ctx); errors.Is(err, catalog.ErrOlder) && err.Error() != reported && ctx.Err() == nil {
+			reported = err.Error()
+			s.log().Info("pipelines cannot be changed until all processes are upgraded", "cause", err)
+		}
+		if !backoff.Sleep(ctx, surveyEvery) {
+			return
+		}
+	}
 }
 
 // leaderURL is where the leader answers; empty if that is not known.

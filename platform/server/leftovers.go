@@ -38,7 +38,7 @@ type leftovers struct {
 // due tells whether it is to look though the catalog has not changed.
 func (l *leftovers) due() bool {
 	now := l.clock()
-	for uid := range l.server.deletedUIDs(l.server.node.View()) {
+	for uid := range l.server.node.View().Deleted() {
 		if now.Sub(l.deleted[uid]) >= leftoverAge {
 			return true
 		}
@@ -64,7 +64,7 @@ func (l *leftovers) sweep(ctx context.Context, view *catalog.State) error {
 	if err := l.server.node.Barrier(ctx); err != nil {
 		return err
 	}
-	deleted := l.server.deletedUIDs(view)
+	deleted := deletedUIDs(view)
 	found, err := l.server.inventory(ctx)
 	if err != nil {
 		return err
@@ -100,10 +100,9 @@ func (l *leftovers) forget(ctx context.Context, clean map[string]bool, now time.
 		if now.Sub(since[uid]) >= leftoverAge && len(command.UIDs) < maxForgotten {
 			command.UIDs = append(command.UIDs, uid)
 			delete(since, uid)
-			l.server.deletedHere.Delete(uid)
 		}
 	}
-	if l.deleted = since; len(command.UIDs) == 0 || l.server.node.View().Settings.Level < catalog.LevelStoreOwnership {
+	if l.deleted = since; len(command.UIDs) == 0 {
 		return nil
 	}
 	_, err := l.server.node.Propose(ctx, command)

@@ -127,10 +127,6 @@ func (s *process) ClaimStore(ctx context.Context, takeover bool) error {
 			return err
 		}
 	}
-	// A takeover must also work while a process is down or not upgraded yet.
-	if err := s.node.Raise(ctx, catalog.LevelStoreOwnership); err != nil && (!takeover || !errors.Is(err, catalog.ErrOlder)) {
-		return err
-	}
 	if takeover {
 		if err := s.origin.Adopt(); err != nil {
 			return err
@@ -187,8 +183,6 @@ func (s *process) checkOwnership() rpc.Check {
 				return []rpc.Finding{{Severity: rpc.Warning, Text: err.Error(), Hint: "garbage collection is suspended until Weir can list and read the store"}}, nil //nolint:nilerr // the error is the finding
 			case !claimed:
 				text = "no cluster has claimed the object store yet"
-			case s.node.View().Settings.Level < catalog.LevelStoreOwnership:
-				text = "this cluster owns the object store; to also detect recent copies of its data directory, run weir store claim, which prevents a downgrade"
 			default:
 				text = "this cluster owns the object store"
 			}

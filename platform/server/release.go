@@ -56,7 +56,6 @@ func (s *process) release(ctx context.Context, p *catalog.Pipeline, g *jobgraph.
 
 // releaseSavepoint frees the resources that a deleted pipeline kept for a savepoint, once that is deleted too.
 func (s *process) releaseSavepoint(ctx context.Context, sp *catalog.Savepoint) {
-	s.deletedHere.Store(sp.UID, true)
 	if _, exists := s.node.View().Pipeline(sp.UID); exists || sp.Cluster != "" {
 		return
 	}

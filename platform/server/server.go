@@ -101,7 +101,6 @@ type process struct {
 	owner           *storeowner.Owner  // of a controller whose store is outside its data directory
 	origin          *dirorigin.Tracker // of a controller
 	claimedProgress atomic.Uint64      // see renewClaim
-	deletedHere     sync.Map           // UIDs whose deletion this process has seen; the catalog records them only from level 33
 	manifests       snapshot.ManifestCache
 	wasm            *wasmhost.Host
 	modules         *modules.Store

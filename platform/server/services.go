@@ -2,8 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/platform/access/modulefile"
@@ -37,13 +35,13 @@ func (s *process) services() error {
 		Memory: s.memory, QueryBytes: s.options.QueryBytes,
 		CheckDestination: s.checkDestination,
 		Interrupt:        func(uid string) { s.controller.Tell(scheduler.InterruptRequested{UID: uid}) },
-		OpenSource:       s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker), CheckpointLog: s.tier != nil,
+		OpenSource:       s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker),
 		Workflows: s.census.Of,
 		Stuck:     s.stuckText, LogTrouble: s.natsTrouble, Release: s.release, Deleted: s.forget, Warnings: s.warnings, Interval: s.checkpointInterval(), Letters: s.options.letters(), Patience: s.options.patience, Clock: s.options.Clock, Log: s.log(),
 	})
 	s.connectReplays()
 	s.savepoints = savepoints.New(savepoints.Options{
-		Node: s.node, Blobs: s.blobs, Topics: s.topics, Make: s.makeSavepoint, Deleted: s.releaseSavepoint,
+		Node: s.node, Blobs: s.blobs, Topics: s.topics, Make: s.controller.Savepoint, Deleted: s.releaseSavepoint,
 		MakeScheduled: s.controller.ScheduledSavepoint, OpenSource: s.openSource, Log: s.log(),
 		Schedule: savepoints.Schedule{Interval: s.options.SavepointInterval, Retention: s.options.SavepointRetention},
 		Naming:   s.pipelines.Naming(),
@@ -53,7 +51,7 @@ func (s *process) services() error {
 	s.verifier = s.newVerifyService()
 	s.backup = backup.New(backup.Options{
 		Node: s.node, Topics: s.topics, Modules: s.modules, Pipelines: s.pipelines.Service, Savepoints: s.savepoints, Secrets: s.ring,
-		Archives: s.store, Make: s.makeSavepoint, Version: s.options.Version, Clock: s.options.Clock,
+		Archives: s.store, Make: s.controller.Savepoint, Version: s.options.Version, Clock: s.options.Clock,
 	})
 	s.state = statereader.New(statereader.Options{
 		Node: s.node, Blobs: s.blobs, Modules: s.modules, ManifestName: controller.ManifestName, Look: s.look,
@@ -111,22 +109,10 @@ func (s *process) natsSpace() (used, limit int64) {
 // forget removes what is left of a pipeline that was deleted.
 func (s *process) forget(ctx context.Context, uid string) error {
 	s.users.forget(uid)
-	s.deletedHere.Store(uid, true)
 	if s.foreignStore() != nil {
 		return nil //nolint:nilerr // a foreign store keeps the files
 	}
 	return s.sweepGone(ctx, s.node.View(), uid)
-}
-
-// makeSavepoint has one made, also of a pipeline that stands still and has never run its newest revision, as far as all
-// processes know such savepoints.
-func (s *process) makeSavepoint(ctx context.Context, uid, label string) (id string, err error) {
-	if p, ok := s.node.View().Pipeline(uid); ok && p.Behind() && !p.Job.State.Active() {
-		if err := s.node.Raise(ctx, catalog.LevelBehind); err != nil && !errors.Is(err, catalog.ErrOlder) {
-			return "", fmt.Errorf("create savepoint: %w", err)
-		}
-	}
-	return s.controller.Savepoint(ctx, uid, label)
 }
 
 // stuckText is why a pipeline's checkpoint cannot be written; empty if it can.

@@ -98,7 +98,7 @@ type SetJobState struct {
 	// GiveUp lets a job stop although its last output is not visible; resuming it publishes that.
 	GiveUp bool `json:"give_up,omitempty"`
 	// Rest goes with stopping: the job stops because nothing happens, and is to sleep then.
-	Rest bool `json:"rest,omitempty" level:"6"`
+	Rest bool `json:"rest,omitempty"`
 }
 
 func (c *SetJobState) apply(tx *txn) error {

@@ -2,16 +2,8 @@ package catalog
 
 import "slices"
 
-// MaxReservation bounds the checkpoint ids that are reserved at once.
-const MaxReservation = 1 << 20
-
-// ReservationLimit returns how many checkpoint IDs can be reserved at once. A leader skips many after a long downtime.
-func (s Settings) ReservationLimit() uint64 {
-	if s.Level >= LevelAccessOptions {
-		return 1 << 40
-	}
-	return MaxReservation
-}
+// MaxReservation limits the checkpoint IDs that are reserved at once. A leader skips many after a long downtime.
+const MaxReservation = 1 << 40
 
 // Range is a range of checkpoint ids, both ends included. The zero value is empty: ids begin at 1.
 type Range struct {
@@ -32,7 +24,7 @@ type Checkpoint struct {
 	NextTimer int64  `json:"w,omitempty"` // the earliest processing-time timer in it
 	// Logged means that the manifest is in the checkpoint log, and can refer to other objects there. Only Job.Last can be
 	// logged; see FoldCheckpoint.
-	Logged bool `json:"l,omitempty" level:"28"`
+	Logged bool `json:"l,omitempty"`
 }
 
 // ReserveCheckpoints reserves the next Count ids of a pipeline for the leader
@@ -49,7 +41,7 @@ func (c *ReserveCheckpoints) apply(tx *txn) error {
 	if err != nil {
 		return err
 	}
-	if limit := tx.Settings.ReservationLimit(); c.Count < 1 || c.Count > limit {
+	if limit := tx.Settings.reservationLimit(); c.Count < 1 || c.Count > limit {
 		return refuse(ErrInvalid, "%s: cannot reserve %d checkpoint IDs; the number must be between 1 and %d", what, c.Count, limit)
 	}
 	next := p.clone()
@@ -75,17 +67,17 @@ type Commit struct {
 	// Prepared tells that it holds sink transactions; without any it is published by its commit.
 	Prepared bool `json:"prepared,omitempty"`
 	// Revision is what the tasks run behind this checkpoint, where they have gone over at it; zero: the same as before.
-	Revision uint64 `json:"revision,omitempty" level:"16"`
+	Revision uint64 `json:"revision,omitempty"`
 	// Published is the previous checkpoint, if its publication is recorded by this entry instead of its own.
-	Published uint64 `json:"published,omitempty" level:"23"`
+	Published uint64 `json:"published,omitempty"`
 	// LastTransaction is the highest transaction ID of the checkpoint, if it exceeds ID. A sink that splits its output
 	// numbers the parts with the following IDs, so they are never given to a checkpoint.
-	LastTransaction uint64 `json:"last_transaction,omitempty" level:"23"`
+	LastTransaction uint64 `json:"last_transaction,omitempty"`
 	// Logged becomes Checkpoint.Logged.
-	Logged bool `json:"logged,omitempty" level:"28"`
+	Logged bool `json:"logged,omitempty"`
 	// Overtakes allows the commit although an earlier checkpoint of the attempt is not published, whose remaining output
 	// this one then contains.
-	Overtakes bool `json:"overtakes,omitempty" level:"42"`
+	Overtakes bool `json:"overtakes,omitempty"`
 }
 
 // LastUsedID returns an ID that is at least that of every committed checkpoint and transaction, and below that of every
@@ -231,7 +223,7 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 			return refuse(ErrNotFound, "%s: savepoint %s not found; run weir savepoint list to see the existing savepoints", what, from.Savepoint)
 		}
 		job.Base = &Base{Savepoint: sp.ID, UID: sp.UID, Checkpoint: sp.Checkpoint, Manifest: sp.Manifest, Positions: from.Positions}
-		p.Restored = tx.Settings.Level >= LevelPlanVersion3
+		p.Restored = tx.Settings.recordsDivergences()
 	default:
 		job.Base = nil
 	}
@@ -240,9 +232,9 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 	return nil
 }
 
-// divergeIf counts a divergence, if the catalog's level can store it.
+// divergeIf counts a divergence.
 func (p *Pipeline) divergeIf(tx *txn, diverges bool) {
-	if diverges && tx.Settings.Level >= LevelPlanVersion3 {
+	if diverges && tx.Settings.recordsDivergences() {
 		p.Divergences++
 	}
 }

@@ -16,12 +16,12 @@ type Settings struct {
 	// ExchangeKey is what workers show to each other.
 	ExchangeKey string `json:"exchange_key,omitempty"`
 	Created     int64  `json:"created,omitempty"` // microseconds since the epoch, as every time here
-	// Level is what every process of the cluster knows; see RaiseLevel.
-	Level int `json:"level,omitempty" level:"1"`
-	// CreatedLevel is the level at which the cluster was created, or 0 if that was below LevelStoreOwnership.
-	CreatedLevel int `json:"created_level,omitempty" level:"33"`
+	// Level is the catalog's format; see Format.
+	Level int `json:"level,omitempty"`
+	// CreatedLevel is the format in which the cluster was created, or 0 if that format did not record it.
+	CreatedLevel int `json:"created_level,omitempty"`
 	// StoreTokens are the tokens of this catalog's latest claims on the object store, oldest first; see ClaimStore.
-	StoreTokens []string `json:"store_tokens,omitempty" level:"33"`
+	StoreTokens []string `json:"store_tokens,omitempty"`
 }
 
 // Namespace separates tenants.
@@ -81,7 +81,7 @@ func (c *InitCluster) apply(tx *txn) error {
 		return refuse(ErrExists, "cannot initialize cluster %s: the data directory belongs to cluster %s; use a different --data-dir", c.ClusterID, tx.Settings.ClusterID)
 	}
 	tx.Settings.ClusterID, tx.Settings.ExchangeKey, tx.Settings.Created = c.ClusterID, c.ExchangeKey, c.At
-	if tx.Settings.Level >= LevelStoreOwnership {
+	if tx.Settings.recordsOwnership() {
 		tx.Settings.CreatedLevel = tx.Settings.Level
 	}
 	tx.changed(KindSettings, c.ClusterID)
@@ -155,8 +155,8 @@ type RegisterWorker struct {
 	Node    string `json:"node,omitempty"`
 	Slots   int    `json:"slots"`
 	Version string `json:"version"`
-	// Level is the highest that the process knows.
-	Level int `json:"level,omitempty" level:"1"`
+	// Level is the newest catalog format that the process supports.
+	Level int `json:"level,omitempty"`
 }
 
 func (c *RegisterWorker) apply(tx *txn) error {
@@ -164,7 +164,7 @@ func (c *RegisterWorker) apply(tx *txn) error {
 		return err
 	}
 	if c.Level < tx.Settings.Level {
-		return refuse(ErrOlder, "cannot register worker %s (version %s): the worker supports catalog level %d, but the catalog is at level %d; upgrade the worker", c.ID, c.Version, c.Level, tx.Settings.Level)
+		return refuse(ErrOlder, "cannot register worker %s (version %s): the worker supports catalog format %d, but the catalog has format %d; upgrade the worker", c.ID, c.Version, c.Level, tx.Settings.Level)
 	}
 	if c.Slots < 1 || c.Slots > MaxSlots {
 		return refuse(ErrInvalid, "cannot register worker %s: slot count %d is out of range (1 to %d)", c.ID, c.Slots, MaxSlots)

@@ -36,7 +36,7 @@ func TestAPipelineAtAllItsLimitsTakesAtMostTwoKibibytes(t *testing.T) {
 		epochs = append(epochs, e, e, e, e, e)
 	}
 	apply(&StartAttempt{At: at, UID: uid, Attempt: 1, Revision: 1, Slots: SlotsOf(epochs)})
-	apply(&ReserveCheckpoints{At: at, UID: uid, Count: MaxReservation})
+	apply(&ReserveCheckpoints{At: at, UID: uid, Count: 1 << 20})
 	for id := range uint64(6) {
 		r := apply(&CommitCheckpoints{At: at, Items: []Commit{{UID: uid, ID: id + 1, Attempt: 1, Manifest: testDigest(3), NextTimer: at}}})
 		if len(r.Refused) != 0 {

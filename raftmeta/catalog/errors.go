@@ -20,7 +20,7 @@ var (
 	ErrTooLarge    = errors.New("too large")
 	// ErrLimit refuses what a namespace may not have.
 	ErrLimit = errors.New("namespace limit exceeded")
-	// ErrOlder refuses a process that does not know the catalog's level, and what needs a level that one does not know.
+	// ErrOlder rejects a process that does not support the catalog's format, and a request that requires a format that a process lacks.
 	ErrOlder = errors.New("version too old")
 	// ErrUnknownCommand and ErrNewer mean that another node runs a later version.
 	ErrUnknownCommand = errors.New("unknown command")

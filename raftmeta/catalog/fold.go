@@ -35,7 +35,7 @@ func (c *FoldCheckpoint) apply(tx *txn) error {
 
 // leaveLog ends the dependency of a job on the checkpoint log, if no task is reading from there.
 func (j *Job) leaveLog(tx *txn) {
-	if tx.Settings.Level >= LevelBucketCopies && !j.RunsAny() {
+	if tx.Settings.leavesCheckpointLog() && !j.RunsAny() {
 		j.useCopy()
 	}
 }

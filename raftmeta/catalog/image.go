@@ -34,10 +34,10 @@ type image struct {
 	Nodes      []*Node      `json:"nodes"`
 	Tokens     []*Token     `json:"tokens,omitempty"`
 	Secrets    []*Secret    `json:"secrets,omitempty"`
-	Tables     []*Table     `json:"tables,omitempty"  level:"11"`
+	Tables     []*Table     `json:"tables,omitempty" `
 
-	Revisions []*PastRevision `json:"revisions,omitempty" level:"16"`
-	Deleted   []string        `json:"deleted,omitempty"   level:"33"`
+	Revisions []*PastRevision `json:"revisions,omitempty"`
+	Deleted   []string        `json:"deleted,omitempty"  `
 }
 
 // EncodeImage encodes the whole state. Equal states have equal images.
@@ -72,7 +72,7 @@ func DecodeImage(b []byte) (*State, error) {
 	}
 	var im image
 	if err := unmarshal(b[head:end], &im); err != nil {
-		// A later level may have fields that are unknown here: then that is what to say.
+		// A later format can have unknown fields, which are not damage.
 		var newer struct {
 			Settings struct {
 				Level int `json:"level"`

@@ -74,7 +74,7 @@ const (
 	ErrorBug       ErrorClass = "bug"       // restarts it and keeps the evidence
 )
 
-// The subclasses of ErrorUser, each of which has its own remedy. They need no catalog level: every release stores any
+// The subclasses of ErrorUser, each of which has its own remedy. They need no new format: every release stores any
 // class, and uses a stored class only to choose a hint.
 const (
 	ErrorDataLost      ErrorClass = "data_lost" // a source's records were deleted before they were read
@@ -124,7 +124,7 @@ type Job struct {
 	Restarts uint64   `json:"restarts,omitempty"` // ever
 	Left     bool     `json:"left,omitempty"`     // a worker of it ended in order; the next start is no restart
 	// Rests: nothing happens, so the job stops to sleep, sleeps, or has just been woken. To people it runs.
-	Rests    bool      `json:"rests,omitempty"    level:"6"`
+	Rests    bool      `json:"rests,omitempty"   `
 	Failures int       `json:"failures,omitempty"` // in a row, for the backoff
 	RetryAt  int64     `json:"retry_at,omitempty"`
 	Error    *JobError `json:"error,omitempty"`
@@ -139,9 +139,9 @@ type Job struct {
 	Base     *Base        `json:"base,omitempty"`      // what it starts from while Last is nil
 	Doubt    Doubt        `json:"doubt,omitempty"`     // decided about Last's output while it is not published
 	// LossAccepted makes sinks ignore the marks in Last, until the next checkpoint is committed.
-	LossAccepted bool `json:"lost,omitempty" level:"34"`
+	LossAccepted bool `json:"lost,omitempty"`
 	// Resumed is set from the resume of a job that a user error has failed until the next checkpoint is committed.
-	Resumed bool `json:"resumed,omitempty" level:"37"`
+	Resumed bool `json:"resumed,omitempty"`
 }
 
 // Doubt is what a user has decided about the last checkpoint's output where

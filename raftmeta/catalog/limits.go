@@ -10,16 +10,16 @@ type Limits struct {
 	ModuleBytes int64 `json:"module_bytes,omitempty"` // of all versions that are kept
 
 	Guests GuestLimits  `json:"guests,omitzero"`
-	Memory MemoryLimits `json:"memory,omitzero" level:"26"`
+	Memory MemoryLimits `json:"memory,omitzero"`
 
 	// Hosts and Folders are all that connectors may reach, with commas between them.
-	Hosts   string `json:"hosts,omitempty"   level:"18"`
-	Folders string `json:"folders,omitempty" level:"18"`
+	Hosts   string `json:"hosts,omitempty"  `
+	Folders string `json:"folders,omitempty"`
 
 	// TopicBytes bounds the sum of the size limits of the topics.
-	TopicBytes int64 `json:"topic_bytes,omitempty" level:"35"`
+	TopicBytes int64 `json:"topic_bytes,omitempty"`
 	// ReadTokenRequests is RequestsAllowed, RequestsDenied or empty; see State.ReadTokenRequests.
-	ReadTokenRequests string `json:"read_token_requests,omitempty" level:"35"`
+	ReadTokenRequests string `json:"read_token_requests,omitempty"`
 }
 
 // The values of Limits.ReadTokenRequests.
@@ -66,15 +66,15 @@ type LimitChange struct {
 	GuestShare  *int   `json:"guest_share,omitempty"`
 	GuestMemory *int64 `json:"guest_memory,omitempty"`
 
-	TotalMemory    *int64 `json:"total_memory,omitempty"    level:"26"`
-	PipelineMemory *int64 `json:"pipeline_memory,omitempty" level:"26"`
-	QueryMemory    *int64 `json:"query_memory,omitempty"    level:"26"`
+	TotalMemory    *int64 `json:"total_memory,omitempty"   `
+	PipelineMemory *int64 `json:"pipeline_memory,omitempty"`
+	QueryMemory    *int64 `json:"query_memory,omitempty"   `
 
-	Hosts   *string `json:"hosts,omitempty"   level:"18"`
-	Folders *string `json:"folders,omitempty" level:"18"`
+	Hosts   *string `json:"hosts,omitempty"  `
+	Folders *string `json:"folders,omitempty"`
 
-	TopicBytes        *int64  `json:"topic_bytes,omitempty"         level:"35"`
-	ReadTokenRequests *string `json:"read_token_requests,omitempty" level:"35"`
+	TopicBytes        *int64  `json:"topic_bytes,omitempty"        `
+	ReadTokenRequests *string `json:"read_token_requests,omitempty"`
 }
 
 // SetMemory names the memory limits that differ between now and to. Older processes do not know these limits, so

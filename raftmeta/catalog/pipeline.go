@@ -51,15 +51,15 @@ type Pipeline struct {
 	Current   Revision `json:"rev"`
 	Job       Job      `json:"job"`
 	// Succeeds is whose name this one takes when it has come as far; nil: nobody's.
-	Succeeds *Succession `json:"succeeds,omitempty" level:"12"`
+	Succeeds *Succession `json:"succeeds,omitempty"`
 	// Succeeded: another has its name now, and it goes once it has stopped.
-	Succeeded bool `json:"succeeded,omitempty" level:"12"`
+	Succeeded bool `json:"succeeded,omitempty"`
 	// Divergences counts the events after which the destinations of sinks may not match the state. See ADR 156.
-	Divergences uint64 `json:"div,omitempty" level:"37"`
+	Divergences uint64 `json:"div,omitempty"`
 	// Restored is set if the pipeline has ever started from a savepoint.
-	Restored bool `json:"restored,omitempty" level:"37"`
+	Restored bool `json:"restored,omitempty"`
 	// Resyncs has its own size limit, and does not count toward MaxPipelineBytes.
-	Resyncs Resyncs `json:"resyncs,omitzero" level:"44"`
+	Resyncs Resyncs `json:"resyncs,omitzero"`
 }
 
 // Revision is one version of a pipeline's definition.
@@ -82,23 +82,23 @@ type Revision struct {
 	MaxRestart int   `json:"max_restarts,omitempty"` // restarts in a row before the job fails; zero means no bound
 	Applied    int64 `json:"applied"`
 	// SleepMs is how long nothing has to happen before the job sleeps; zero means that it never does.
-	SleepMs int64 `json:"sleep_ms,omitempty" level:"6"`
+	SleepMs int64 `json:"sleep_ms,omitempty"`
 	// Freshness lets input accumulate while the job sleeps.
-	Freshness Freshness `json:"fresh,omitzero" level:"45"`
+	Freshness Freshness `json:"fresh,omitzero"`
 	// Load decides on the parallelism; nil: the file does.
-	Load *Load `json:"load,omitempty" level:"13"`
+	Load *Load `json:"load,omitempty"`
 	// Alike is the first of the revisions before this one, without a gap, from which it differs in code
 	// alone: tasks that run one of them can take this one over. Zero: none is.
-	Alike uint64 `json:"alike,omitempty" level:"16"`
+	Alike uint64 `json:"alike,omitempty"`
 	// Before is the revision that ran well when this one came; zero: none did.
-	Before uint64 `json:"before,omitempty" level:"16"`
+	Before uint64 `json:"before,omitempty"`
 	// Canary is how many keys of 10,000 have the new code. All others have that of Before. Zero:
 	// all keys have the same.
-	Canary int `json:"canary,omitempty" level:"20"`
+	Canary int `json:"canary,omitempty"`
 	// SavepointIntervalMs and SavepointRetentionMs configure scheduled savepoints. Zero means the server's default, and a
 	// negative interval disables them.
-	SavepointIntervalMs  int64 `json:"sp_ms,omitempty"      level:"24"`
-	SavepointRetentionMs int64 `json:"sp_keep_ms,omitempty" level:"24"`
+	SavepointIntervalMs  int64 `json:"sp_ms,omitempty"     `
+	SavepointRetentionMs int64 `json:"sp_keep_ms,omitempty"`
 }
 
 // Slots is the number of slots that the revision needs: its highest parallelism.
@@ -144,18 +144,18 @@ type ApplyPipeline struct {
 	Expect uint64    `json:"expect,omitempty"`
 	From   StartFrom `json:"from"`
 	// Succeeds makes a new pipeline the successor of another.
-	Succeeds *Succession `json:"succeeds,omitempty" level:"12"`
+	Succeeds *Succession `json:"succeeds,omitempty"`
 	// ByLoad: nobody has changed the pipeline, only its load asks for another parallelism.
-	ByLoad bool `json:"by_load,omitempty" level:"13"`
+	ByLoad bool `json:"by_load,omitempty"`
 	// By is who applies it, and Again an earlier revision that it is once more.
-	By    string `json:"by,omitempty"    level:"16"`
-	Again uint64 `json:"again,omitempty" level:"16"`
+	By    string `json:"by,omitempty"   `
+	Again uint64 `json:"again,omitempty"`
 	// Alike: from the revision that is there it differs in code alone.
-	Alike bool `json:"alike,omitempty" level:"16"`
+	Alike bool `json:"alike,omitempty"`
 	// Asleep: a new pipeline, which may sleep, has nothing to do before a record comes. So it does not start until then.
-	Asleep bool `json:"asleep,omitempty" level:"19"`
+	Asleep bool `json:"asleep,omitempty"`
 	// Diverges increments Pipeline.Divergences. A From that discards checkpoints does so by itself.
-	Diverges bool `json:"diverges,omitempty" level:"37"`
+	Diverges bool `json:"diverges,omitempty"`
 }
 
 func (c *ApplyPipeline) apply(tx *txn) error {
@@ -242,7 +242,7 @@ func (c *ApplyPipeline) create(tx *txn, what string) error {
 	if c.Asleep && p.Desired == DesiredRunning && p.Current.SleepMs > 0 && p.Succeeds == nil && p.Job.Base == nil {
 		p.Job = Job{State: JobDormant, Since: c.At, Revision: 1, Rests: true}
 	}
-	if tx.Settings.Level >= LevelRevisions {
+	if tx.Settings.keepsRevisions() {
 		tx.remember(&PastRevision{UID: p.UID, Revision: p.Current, By: c.By})
 	}
 	before := tx.usedBefore(c.Namespace)
@@ -325,7 +325,7 @@ type SetDesired struct {
 	// Doubt, when set, is decided about the last checkpoint's output where nothing tells whether it is visible.
 	Doubt Doubt `json:"doubt,omitempty"`
 	// AcceptLoss sets Job.LossAccepted.
-	AcceptLoss bool `json:"accept_loss,omitempty" level:"34"`
+	AcceptLoss bool `json:"accept_loss,omitempty"`
 }
 
 func (c *SetDesired) apply(tx *txn) error {
@@ -350,7 +350,7 @@ func (c *SetDesired) apply(tx *txn) error {
 		}
 	}
 	again := c.Desired == DesiredRunning && next.Job.again(c.At)
-	if again && p.Job.Error != nil && p.Job.Error.Class == ErrorUser && tx.Settings.Level >= LevelPlanVersion3 {
+	if again && p.Job.Error != nil && p.Job.Error.Class == ErrorUser && tx.Settings.recordsDivergences() {
 		next.Job.Resumed = true
 	}
 	if p.Desired == c.Desired && c.From == (StartFrom{}) && c.Doubt == "" && !c.AcceptLoss && !again {

@@ -304,7 +304,7 @@ func randomCommand(rng *rand.Rand, s *State, at int64) Command {
 			}
 			return &DefineTables{At: at, Namespace: ns, Tables: []TableChange{change}}
 		case 17:
-			return &RaiseLevel{At: at, Level: HighestLevel, Worker: slices.Max(append(epochs, 0))}
+			return &RaiseLevel{At: at, Level: Format, Worker: slices.Max(append(epochs, 0))}
 		case 12:
 			return &RevokeToken{At: at, ID: pick("k1", "k2", "k3")}
 		case 10:
@@ -315,7 +315,7 @@ func randomCommand(rng *rand.Rand, s *State, at int64) Command {
 				rev.Modules = []Digest{d()}
 			}
 			rev.SleepMs = int64(rng.IntN(2))
-			if _, ok := s.PipelineNamed(ns, name); ok && s.Settings.Level >= LevelCanary && rng.IntN(3) > 0 {
+			if _, ok := s.PipelineNamed(ns, name); ok && !s.Settings.Outdated() && rng.IntN(3) > 0 {
 				rev.Canary = 1 + rng.IntN(5)
 			}
 			return &ApplyPipeline{At: at, Namespace: ns, Name: name, Nonce: pick("", "x9"), Revision: rev, By: pick("ann", "bob"), Alike: rng.IntN(3) == 0, Asleep: rng.IntN(2) == 0}

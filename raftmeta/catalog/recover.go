@@ -15,7 +15,7 @@ func (s *State) Recovered(node string) *State {
 	next.counters.UID += leap
 	next.counters.Epoch += leap
 	next.counters.Savepoint += leap
-	if s.Settings.Level >= LevelStoreOwnership {
+	if s.Settings.recordsOwnership() {
 		next.Settings.StoreTokens = []string{AnyToken}
 	}
 	next.workers = tree[*Worker]{}

@@ -62,7 +62,7 @@ func (tx *txn) wrote(p *Pipeline) *Revision {
 		return nil
 	case !p.Behind():
 		return &p.Current
-	case tx.Settings.Level < LevelBehind:
+	case !tx.Settings.keepsCheckpointRevision():
 		return nil
 	}
 	var of *Revision
@@ -83,7 +83,7 @@ func (tx *txn) wrote(p *Pipeline) *Revision {
 func (tx *txn) remember(r *PastRevision) {
 	tx.revisions = tx.revisions.with(r.key(), r)
 	under, wrote := tx.under(r), uint64(0)
-	if p, ok := tx.Pipeline(r.UID); ok && tx.Settings.Level >= LevelBehind {
+	if p, ok := tx.Pipeline(r.UID); ok && tx.Settings.keepsCheckpointRevision() {
 		if of := tx.wrote(p); of != nil {
 			wrote = of.first()
 		}
@@ -122,9 +122,9 @@ func (tx *txn) forget(uid string) []*PastRevision {
 }
 
 // revise retains a revision that a user has applied. It records the last successful revision before it, and the first revision
-// from which tasks can be hot swapped to it. The previous revision can predate LevelRevisions.
+// from which tasks can be hot swapped to it. The previous revision can predate the history.
 func (tx *txn) revise(what string, old, next *Pipeline, c *ApplyPipeline) error {
-	if tx.Settings.Level < LevelRevisions {
+	if !tx.Settings.keepsRevisions() {
 		return nil
 	}
 	if c.From == (StartFrom{}) {
@@ -148,7 +148,7 @@ func (tx *txn) revise(what string, old, next *Pipeline, c *ApplyPipeline) error 
 
 // succeedTo transfers the retained revisions of a pipeline to the successor that has taken its name.
 func (tx *txn) succeedTo(next, gone *Pipeline) {
-	if tx.Settings.Level < LevelRevisions {
+	if !tx.Settings.keepsRevisions() {
 		return
 	}
 	by := ""

@@ -26,7 +26,7 @@ type Savepoint struct {
 	Cluster string `json:"cluster,omitempty"`
 	Changed uint64 `json:"changed"`
 	// Scheduled means that it was created automatically, and is deleted after the retention period.
-	Scheduled bool `json:"scheduled,omitempty" level:"24"`
+	Scheduled bool `json:"scheduled,omitempty"`
 }
 
 // CreateSavepoint keeps the last checkpoint of a pipeline, if it is the given one and its output is visible.
@@ -37,7 +37,7 @@ type CreateSavepoint struct {
 	// Manifest, when set, is one made for the savepoint: without any transaction and independent of later sweeps.
 	Manifest  Digest `json:"manifest"`
 	Label     string `json:"label,omitempty"`
-	Scheduled bool   `json:"scheduled,omitempty" level:"24"`
+	Scheduled bool   `json:"scheduled,omitempty"`
 }
 
 func (c *CreateSavepoint) apply(tx *txn) error {

@@ -12,9 +12,6 @@ const maxPendingTokens = 8
 // AnyToken in Settings.StoreTokens matches every claim of this cluster; see State.Recovered.
 const AnyToken = "*"
 
-// Upgraded reports whether the cluster was created by a version that did not claim its object store or mark its streams.
-func (s Settings) Upgraded() bool { return s.CreatedLevel < LevelStoreOwnership }
-
 // ClaimStore records a token before the leader writes it to the object store. Only a catalog that contains the token of
 // the store's newest claim owns the store; see ADR 118.
 type ClaimStore struct {
@@ -42,7 +39,7 @@ func (s *State) Deleted() iter.Seq[string] { return values(s.deletedUIDs, "") }
 
 // recordDeletions notes the UIDs whose objects have lost an owner through the transaction.
 func (tx *txn) recordDeletions(before *State) {
-	if tx.Settings.Level < LevelStoreOwnership {
+	if !tx.Settings.recordsOwnership() {
 		return
 	}
 	for _, change := range tx.result.Changes {

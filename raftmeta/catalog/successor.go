@@ -10,10 +10,10 @@ type Succession struct {
 	Spec Digest `json:"spec"`
 	// Graph and SleepMs take effect with the name, if other pipelines read the output. Until then, the successor runs a
 	// staging graph, which writes to its own topics and reads no further than the original.
-	Graph   Digest `json:"graph,omitzero"     level:"14"`
-	SleepMs int64  `json:"sleep_ms,omitempty" level:"14"`
+	Graph   Digest `json:"graph,omitzero"    `
+	SleepMs int64  `json:"sleep_ms,omitempty"`
 	// Halted is when the original was paused for the cutover, or 0 if it need not pause.
-	Halted int64 `json:"halted,omitempty" level:"14"`
+	Halted int64 `json:"halted,omitempty"`
 }
 
 // Hidden reports whether a pipeline is a successor that is still being built, or has been replaced by one.
@@ -76,7 +76,7 @@ type TakeOver struct {
 	Checkpoint uint64 `json:"checkpoint"`
 	Behind     uint64 `json:"behind,omitempty"`
 	// Topics start with the successor's output after the cutover. Both pipelines are paused.
-	Topics []Renewal `json:"topics,omitempty" level:"14"`
+	Topics []Renewal `json:"topics,omitempty"`
 }
 
 // Renewal replaces a topic's contents with those of a rebuilt topic.
@@ -119,7 +119,7 @@ func (c *TakeOver) apply(tx *txn) error {
 	gone.Desired = DesiredStopped
 	if !built.Graph.IsZero() {
 		next.Current.Graph, next.Current.SleepMs, next.Desired = built.Graph, built.SleepMs, DesiredRunning
-		if tx.Settings.Level >= LevelPlanVersion2 {
+		if tx.Settings.restartsAtCutover() {
 			next.Job.again(c.At) // a job with bounded input has yet to write to its sinks
 		}
 	}

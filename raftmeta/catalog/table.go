@@ -21,7 +21,7 @@ type Table struct {
 	Created   int64  `json:"created"`
 	Changed   uint64 `json:"changed"`
 	// Kind is "function", "model" or "catalog" for those objects, each of which has its own names. It is empty otherwise.
-	Kind string `json:"kind,omitempty" level:"45"`
+	Kind string `json:"kind,omitempty"`
 }
 
 func definitionKey(namespace, kind, name string) string {
@@ -46,7 +46,7 @@ type TableChange struct {
 	Statement string `json:"statement,omitempty"`
 	// Was is the Changed value of the table that is replaced, or 0 if there is none.
 	Was  uint64 `json:"was,omitempty"`
-	Kind string `json:"kind,omitempty" level:"45"`
+	Kind string `json:"kind,omitempty"`
 }
 
 func (c *DefineTables) apply(tx *txn) error {

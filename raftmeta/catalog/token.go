@@ -39,7 +39,7 @@ type Token struct {
 	Revoked int64  `json:"revoked,omitempty"`
 	Changed uint64 `json:"changed"`
 
-	Scope *TokenScope `json:"scope,omitempty" level:"45"`
+	Scope *TokenScope `json:"scope,omitempty"`
 }
 
 // Live tells whether the token is good at a time.
@@ -57,7 +57,7 @@ type CreateToken struct {
 	Label     string `json:"label,omitempty"`
 	Expires   int64  `json:"expires,omitempty"`
 
-	Scope *TokenScope `json:"scope,omitempty" level:"45"`
+	Scope *TokenScope `json:"scope,omitempty"`
 }
 
 func (c *CreateToken) apply(tx *txn) error {

@@ -44,11 +44,11 @@ type Topic struct {
 	Created int64  `json:"created"`
 	Changed uint64 `json:"changed"`
 	// Begins is what is read in place of the topic's records up to some sequence; nil: these.
-	Begins *Beginning `json:"begins,omitempty" level:"14"`
+	Begins *Beginning `json:"begins,omitempty"`
 	// Streams is the number of streams that share the partitions, if there are several. Stream is then the prefix of
 	// their names.
-	Streams int      `json:"streams,omitempty" level:"29"`
-	Tiering *Tiering `json:"tiering,omitempty" level:"46"`
+	Streams int      `json:"streams,omitempty"`
+	Tiering *Tiering `json:"tiering,omitempty"`
 }
 
 // Beginning is a topic whose records another one begins with: the result of a query, built anew.
@@ -79,9 +79,9 @@ type CreateTopic struct {
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	Above       uint64 `json:"above,omitempty"`
 	// Begins comes with a restore, too.
-	Begins  *Beginning `json:"begins,omitempty"  level:"14"`
-	Streams int        `json:"streams,omitempty" level:"29"`
-	Tiering *Tiering   `json:"tiering,omitempty" level:"46"`
+	Begins  *Beginning `json:"begins,omitempty" `
+	Streams int        `json:"streams,omitempty"`
+	Tiering *Tiering   `json:"tiering,omitempty"`
 }
 
 // MaxIncarnation bounds the incarnations that a restore may bring.
@@ -89,7 +89,7 @@ const MaxIncarnation = 1 << 48
 
 func (c *CreateTopic) apply(tx *txn) error {
 	what := "create topic " + c.Name
-	if err := checkTopicName(c.Name, tx.Settings.Level); err != nil {
+	if err := tx.Settings.checkTopicName(c.Name); err != nil {
 		return err
 	}
 	if err := tx.requireNamespace(what, c.Namespace); err != nil {
@@ -185,7 +185,7 @@ type SetTopicRetention struct {
 	Name      string    `json:"name"`
 	Retention Retention `json:"retention"`
 	// Tiering enables tiering or changes its settings, unless it is nil.
-	Tiering *Tiering `json:"tiering,omitempty" level:"46"`
+	Tiering *Tiering `json:"tiering,omitempty"`
 }
 
 func (c *SetTopicRetention) apply(tx *txn) error {

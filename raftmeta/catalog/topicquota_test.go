@@ -48,13 +48,10 @@ func TestTheTopicQuotaCoversTheSizeLimits(t *testing.T) {
 			t.Fatalf("step %d: got %v and a total of %d, expected %v and %d", i, err, total, step.err, step.total)
 		}
 	}
-	if got := Needs(quota(1)); got != LevelTopicQuotas {
-		t.Errorf("the quota requires level %d", got)
-	}
 }
 
 func TestOnlyUpgradedClustersAllowRequestsOfReadTokensByDefault(t *testing.T) {
-	for level, want := range map[int]bool{LevelReleased: true, HighestLevel: false} {
+	for level, want := range map[int]bool{0: true, Format: false} {
 		s := New()
 		if s.Settings.CreatedLevel = level; s.ReadTokenRequests(DefaultNamespace) != want {
 			t.Errorf("created at level %d: expected %v", level, want)

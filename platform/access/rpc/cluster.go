@@ -187,7 +187,7 @@ func (h *clusterHandler) Announce(ctx context.Context, r *connect.Request[weirv1
 			return nil, err
 		}
 		if level := h.View().Settings.Level; int(q.GetLevel()) < level {
-			return nil, fmt.Errorf("cannot register controller %s (version %s): it supports catalog level %d, but the catalog is at level %d; upgrade the controller: %w", q.GetId(), q.GetVersion(), q.GetLevel(), level, catalog.ErrOlder)
+			return nil, fmt.Errorf("cannot register controller %s (version %s): it supports catalog format %d, but the catalog has format %d; upgrade the controller: %w", q.GetId(), q.GetVersion(), q.GetLevel(), level, catalog.ErrOlder)
 		}
 		members, err := h.Node.Members()
 		if err == nil && !slices.ContainsFunc(members, func(m raftmeta.Member) bool { return m.ID == q.GetId() }) {

@@ -230,7 +230,10 @@ func CheckRaft(node *raftmeta.Node) Check {
 					"restart or replace the controller; see docs/operate/controller-recovery.md"})
 			}
 		}
-		text := fmt.Sprintf("leader %s, %d of %d members are voters, catalog revision %d, catalog format level %d (raised automatically when a feature requires it, up to %d)", leader, voters, len(members), node.View().Revision, node.View().Settings.Level, catalog.HighestLevel)
+		text := fmt.Sprintf("leader %s, %d of %d members are voters, catalog revision %d, catalog format %d", leader, voters, len(members), node.View().Revision, node.View().Settings.Level)
+		if node.View().Settings.Level < catalog.Format {
+			silent = append(silent, Finding{Warning, "the upgrade of the cluster is not complete, so pipelines cannot be changed", "upgrade and start all controllers and workers; the leader's server log names them"})
+		}
 		if voters == 2 {
 			return append(silent, Finding{Warning, text, "a cluster with two voters stops if either one fails; add a third voter or remove one"}), nil
 		}

@@ -50,18 +50,11 @@ func (h *systemHandler) createNamespace(ctx context.Context, r *weirv1.CreateNam
 	return &weirv1.CreateNamespaceResponse{Namespace: namespaceMessage(state, n)}, nil
 }
 
-// proposeNamespace creates a namespace. With authentication it starts without file access, unless the cluster has
-// processes that predate limits; the doctor then reports the namespace.
+// proposeNamespace creates a namespace. With authentication it starts without file access.
 func (h *systemHandler) proposeNamespace(ctx context.Context, name string) error {
 	create := &catalog.CreateNamespace{At: time.Now().UnixMicro(), Name: name}
 	if h.deps.Gate.requiresTokens() {
-		err := h.deps.Node.Raise(ctx, catalog.LevelReach)
-		if err != nil && !errors.Is(err, catalog.ErrOlder) {
-			return fmt.Errorf("cannot create namespace %s: %w", name, err)
-		}
-		if err == nil {
-			return h.proposeClosedNamespace(ctx, create)
-		}
+		return h.proposeClosedNamespace(ctx, create)
 	}
 	_, err := h.deps.Node.Propose(ctx, create)
 	return err
@@ -125,9 +118,6 @@ func (h *systemHandler) setNamespaceLimits(ctx context.Context, r *weirv1.SetNam
 		if err := h.limitReach(c, l); err != nil {
 			return nil, err
 		}
-	}
-	if err := h.deps.Node.Raise(ctx, catalog.Needs(c)); err != nil {
-		return nil, fmt.Errorf("cannot set limits for namespace %s: %w", r.GetName(), err)
 	}
 	if _, err := h.deps.Node.Propose(ctx, c); err != nil {
 		return nil, err

@@ -145,7 +145,7 @@ func (w *world) ran(t *testing.T, name string) *catalog.Pipeline {
 		return r
 	}
 	propose(&catalog.SetDesired{UID: p.UID, Desired: catalog.DesiredRunning})
-	epoch := propose(&catalog.RegisterWorker{ID: "w", Address: "here", Slots: 4, Version: "v", Level: catalog.HighestLevel}).Number
+	epoch := propose(&catalog.RegisterWorker{ID: "w", Address: "here", Slots: 4, Version: "v", Level: catalog.Format}).Number
 	attempt := p.Job.Attempt + 1
 	propose(&catalog.StartAttempt{UID: p.UID, Attempt: attempt, Revision: p.Current.Number, Slots: catalog.SlotsOf([]uint64{epoch})})
 	propose(&catalog.SetJobState{UID: p.UID, Attempt: attempt, To: catalog.JobRunning})

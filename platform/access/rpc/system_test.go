@@ -142,8 +142,8 @@ func TestANamespaceIsHeldToItsLimits(t *testing.T) {
 	}
 	refused(t, connect.CodeInvalidArgument, w.system.SetNamespaceLimits, &weirv1.SetNamespaceLimitsRequest{Name: "team", Limits: &weirv1.NamespaceLimits{Hosts: new("http://x")}})
 	n = call(t, w.system.SetNamespaceLimits, &weirv1.SetNamespaceLimitsRequest{Name: "team", Limits: &weirv1.NamespaceLimits{Hosts: new("*.example.com")}}).GetNamespace()
-	if l := n.GetLimits(); l.GetHosts() != "*.example.com" || l.GetDirectories() != "" || l.GetModules() != 1 || w.node.View().Settings.Level < catalog.LevelReach {
-		t.Errorf("limits %v at level %d", l, w.node.View().Settings.Level)
+	if l := n.GetLimits(); l.GetHosts() != "*.example.com" || l.GetDirectories() != "" || l.GetModules() != 1 {
+		t.Errorf("limits %v", l)
 	}
 	push := &catalog.PushModule{At: 1, Namespace: "team", Name: "flights", Digest: catalog.Digest{1}, Manifest: catalog.Digest{2}, SizeBytes: 101}
 	if err := propose(t, w, push); !errors.Is(err, catalog.ErrLimit) {

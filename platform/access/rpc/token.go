@@ -66,9 +66,6 @@ func CreateToken(ctx context.Context, node *raftmeta.Node, c catalog.CreateToken
 	if ttl > 0 {
 		c.Expires = now.Add(ttl).UnixMicro()
 	}
-	if err := node.Raise(ctx, catalog.Needs(&c)); err != nil {
-		return t, nil, err
-	}
 	if _, err := node.Propose(ctx, &c); err != nil {
 		return t, nil, err
 	}

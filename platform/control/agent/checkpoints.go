@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/snapshot"
-	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
 )
 
@@ -46,12 +45,6 @@ func (a *Agent) Abort(_ uint64, ab scheduler.Abort) {
 	}
 }
 
-// storage reports whether the catalog level lets workers spill output, compact state and split objects.
-func (w *wish) storage() bool { return w.Level >= catalog.LevelWorkerStorage }
-
-// paged reports whether the catalog level lets workers write segments of version 4.
-func (w *wish) paged() bool { return w.Level >= catalog.LevelPagedSegments }
-
 func needed(epoch uint64, uid string, attempt uint64, r operator.CheckpointRequest) scheduler.Event {
 	return scheduler.CheckpointNeeded{Worker: epoch, UID: uid, Attempt: attempt, After: r.After, Urgent: r.Urgent, Awaited: r.Awaited}
 }
@@ -68,11 +61,11 @@ func requests(epoch uint64, uid string, attempt uint64, j *worker.Job) (out []sc
 func (a *Agent) compact(w *wish, attempt uint64) {
 	p := w.Pipeline
 	j := a.worker.Job(p.UID)
-	if j == nil || !w.storage() {
+	if j == nil {
 		return
 	}
 	j.EnableStorage()
-	j.UsePages(w.paged())
+	j.UsePages(true)
 	last := p.Job.Last
 	if last == nil {
 		return

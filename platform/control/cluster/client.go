@@ -226,7 +226,7 @@ func (c *Client) Leave(ctx context.Context, epoch uint64, reason string) error {
 // Announce enters a controller's addresses.
 func (c *Client) Announce(ctx context.Context, n catalog.PutNode) error {
 	return c.ask(ctx, func(s weirv1connect.ClusterServiceClient) error {
-		_, err := s.Announce(ctx, connect.NewRequest(&weirv1.AnnounceRequest{Id: n.ID, RaftAddress: n.RaftAddress, HttpAddress: n.HTTPAddress, Version: n.Version, Level: catalog.HighestLevel}))
+		_, err := s.Announce(ctx, connect.NewRequest(&weirv1.AnnounceRequest{Id: n.ID, RaftAddress: n.RaftAddress, HttpAddress: n.HTTPAddress, Version: n.Version, Level: catalog.Format}))
 		return err
 	})
 }

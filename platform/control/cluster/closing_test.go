@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/control/cluster"
+	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
 )
 
@@ -39,7 +40,7 @@ func TestControllerShutdownDoesNotMarkWorkersAsLost(t *testing.T) {
 		id   string
 		ends bool // the controller
 	}{{"hangs up", false}, {"goes on", true}} {
-		joined, err := desk.Join(t.Context(), cluster.Joining{ID: "worker", Slots: 1, Version: "v1", Protocol: cluster.Protocol})
+		joined, err := desk.Join(t.Context(), cluster.Joining{ID: "worker", Slots: 1, Version: "v1", Protocol: cluster.Protocol, Level: catalog.Format})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -48,7 +48,7 @@ type Joining struct {
 	Slots    int
 	Version  string
 	Protocol int
-	Level    int // the highest of the catalog that it knows
+	Level    int // the newest catalog format that it supports
 }
 
 // Joined is what a worker is told about its cluster.
@@ -91,7 +91,7 @@ type Assigned struct {
 	Guests catalog.GuestLimits
 	// Memory holds the memory limits of its namespace.
 	Memory catalog.MemoryLimits
-	Level  int // of the catalog
+	Level  int // the catalog's format
 	// RollbackGraph is the job graph of the revision to which the pipeline can be rolled back automatically, or zero.
 	RollbackGraph catalog.Digest
 }

@@ -87,14 +87,10 @@ func (d *Desk) Join(ctx context.Context, j Joining) (Joined, error) {
 	if old, ok := d.options.Node.View().WorkerNamed(j.ID); ok && old.Address != j.Address && d.Connected()[old.Epoch] {
 		return Joined{}, fmt.Errorf("%w: worker %s is already connected from %s; start this worker with a different --id", ErrNameTaken, j.ID, old.Address)
 	}
-	register := &catalog.RegisterWorker{At: d.options.Clock().UnixMicro(), ID: j.ID, Address: j.Address, Node: j.Node, Slots: j.Slots, Version: j.Version}
-	if level := d.options.Node.View().Settings.Level; level > catalog.LevelReleased {
-		if j.Level < level {
-			return Joined{}, fmt.Errorf("%w: worker %s (version %s) supports catalog level %d, but the catalog is at level %d; upgrade this worker", ErrRefused, j.ID, j.Version, j.Level, level)
-		}
-		register.Level = j.Level
+	if format := max(d.options.Node.View().Settings.Level, catalog.PreviousFormat); j.Level < format {
+		return Joined{}, fmt.Errorf("%w: worker %s (version %s) supports catalog format %d, but the cluster requires format %d; upgrade this worker", ErrRefused, j.ID, j.Version, j.Level, format)
 	}
-	r, err := d.options.Node.Propose(ctx, register)
+	r, err := d.options.Node.Propose(ctx, &catalog.RegisterWorker{At: d.options.Clock().UnixMicro(), ID: j.ID, Address: j.Address, Node: j.Node, Slots: j.Slots, Version: j.Version, Level: j.Level})
 	if err != nil {
 		return Joined{}, fmt.Errorf("cannot register worker %s: %w", j.ID, err)
 	}

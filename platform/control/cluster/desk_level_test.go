@@ -27,19 +27,13 @@ func lone(t *testing.T) *raftmeta.Node {
 func TestAnOlderWorkerCannotJoinACatalogThatWasRaised(t *testing.T) {
 	node := lone(t)
 	desk := cluster.NewDesk(cluster.DeskOptions{Node: node, About: func() cluster.Joined { return cluster.Joined{} }})
-	old := cluster.Joining{ID: "old", Slots: 1, Version: "v1", Protocol: cluster.Protocol}
-	if _, err := desk.Join(t.Context(), old); err != nil {
-		t.Fatalf("at the released level: %v", err)
-	}
-	if err := node.Raise(t.Context(), catalog.LevelJoin); err != nil {
-		t.Fatal(err)
-	}
+	old := cluster.Joining{ID: "old", Slots: 1, Version: "v1", Protocol: cluster.Protocol, Level: catalog.PreviousFormat}
 	if _, err := desk.Join(t.Context(), old); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "upgrade this worker") {
 		t.Errorf("the older one: %v", err)
 	}
 	upgraded := old
-	upgraded.ID, upgraded.Level = "new", catalog.HighestLevel
-	if joined, err := desk.Join(t.Context(), upgraded); err != nil || joined.Epoch != 2 {
+	upgraded.ID, upgraded.Level = "new", catalog.Format
+	if joined, err := desk.Join(t.Context(), upgraded); err != nil || joined.Epoch != 1 {
 		t.Errorf("the upgraded one: %+v, %v", joined, err)
 	}
 }

@@ -83,7 +83,7 @@ type Session struct {
 
 // NewSession makes a session; Join and Run start it.
 func NewSession(o SessionOptions) *Session {
-	o.Joining.Protocol, o.Joining.Level = Protocol, catalog.HighestLevel
+	o.Joining.Protocol, o.Joining.Level = Protocol, catalog.Format
 	return &Session{options: o, wake: make(chan struct{}, 1)}
 }
 

@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// LevelHeader is the response header on HealthPath in which a process reports the highest catalog level that it
-// supports. A process that omits the header runs the first release.
+// LevelHeader is the response header on HealthPath in which a process reports the newest catalog format that it
+// supports.
 const (
 	LevelHeader = "Weir-Level"
 	HealthPath  = "/healthz"
@@ -33,10 +33,10 @@ const (
 	maxNamed       = 8                     // processes listed in an error
 )
 
-// SetLevelHeader adds this process's catalog level to a response.
-func SetLevelHeader(h http.Header) { h.Set(LevelHeader, strconv.Itoa(catalog.HighestLevel)) }
+// SetLevelHeader adds this process's catalog format to a response.
+func SetLevelHeader(h http.Header) { h.Set(LevelHeader, strconv.Itoa(catalog.Format)) }
 
-// Survey asks every process in the cluster which catalog level it supports.
+// Survey asks every process in the cluster which catalog format it supports.
 type Survey struct {
 	Members func() ([]raftmeta.Member, error)
 	View    func() *catalog.State
@@ -44,7 +44,7 @@ type Survey struct {
 	Self    string // URL of this process, which is not asked
 }
 
-// OlderError rejects a catalog level that some processes do not support.
+// OlderError rejects a catalog format that some processes do not support.
 type OlderError struct{ Processes []string }
 
 func (e *OlderError) Error() string {
@@ -52,7 +52,7 @@ func (e *OlderError) Error() string {
 	if more := len(e.Processes) - maxNamed; more > 0 {
 		named += fmt.Sprintf(", and %d more", more)
 	}
-	return "not all processes in the cluster support this feature: " + named
+	return named
 }
 
 // Hint returns the suggested fix.
@@ -66,16 +66,16 @@ func (e *OlderError) Unwrap() error { return catalog.ErrOlder }
 // process is a process to survey.
 type process struct{ name, url string }
 
-// Ask returns an *OlderError if a process does not support the level. An unresponsive process may
+// Ask returns an *OlderError if a process does not support catalog.Format. An unresponsive process may
 // have just failed, so Ask retries until that process is declared lost.
-func (s *Survey) Ask(ctx context.Context, level int) error {
+func (s *Survey) Ask(ctx context.Context) error {
 	deadline := time.Now().Add(surveyPatience)
 	for {
 		list, err := s.processes()
 		if err != nil {
 			return err
 		}
-		refusals, silent := s.round(ctx, list, level)
+		refusals, silent := s.round(ctx, list)
 		switch {
 		case len(refusals) == 0:
 			return nil
@@ -109,8 +109,8 @@ func (s *Survey) processes() ([]process, error) {
 	return slices.DeleteFunc(list, func(p process) bool { return p.url == s.Self }), nil
 }
 
-// round queries each process once. silent reports whether only unresponsive processes block the level.
-func (s *Survey) round(ctx context.Context, list []process, level int) (refusals []string, silent bool) {
+// round queries each process once. silent reports whether only unresponsive processes block the format.
+func (s *Survey) round(ctx context.Context, list []process) (refusals []string, silent bool) {
 	client := s.Client()
 	defer client.CloseIdleConnections()
 	answers := make([]string, len(list))
@@ -121,12 +121,12 @@ func (s *Survey) round(ctx context.Context, list []process, level int) (refusals
 		places <- struct{}{}
 		wait.Go(func() {
 			defer func() { <-places }()
-			knows, err := askLevel(ctx, client, p.url)
+			knows, err := askFormat(ctx, client, p.url)
 			switch {
 			case err != nil:
 				answers[i] = fmt.Sprintf("%s is unreachable (%v)", p.name, err)
-			case knows < level:
-				answers[i], lower[i] = fmt.Sprintf("%s at %s supports level %d", p.name, p.url, knows), true
+			case knows < catalog.Format:
+				answers[i], lower[i] = fmt.Sprintf("%s at %s runs an earlier release", p.name, p.url), true
 			}
 		})
 	}
@@ -135,7 +135,7 @@ func (s *Survey) round(ctx context.Context, list []process, level int) (refusals
 	return refusals, !slices.Contains(lower, true)
 }
 
-func askLevel(ctx context.Context, client *http.Client, url string) (int, error) {
+func askFormat(ctx context.Context, client *http.Client, url string) (int, error) {
 	if url == "" {
 		return 0, errors.New("its address is not known yet")
 	}
@@ -151,9 +151,6 @@ func askLevel(ctx context.Context, client *http.Client, url string) (int, error)
 	}
 	defer answer.Body.Close()
 	_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, 1<<10)) // so that the connection can be used again
-	level, err := strconv.Atoi(answer.Header.Get(LevelHeader))
-	if err != nil {
-		return catalog.LevelReleased, nil // the response has no level header
-	}
-	return level, nil
+	format, _ := strconv.Atoi(answer.Header.Get(LevelHeader))      // 0 without the header
+	return format, nil
 }

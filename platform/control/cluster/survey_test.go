@@ -51,18 +51,18 @@ func TestALevelIsRejectedWithTheNamesOfOlderProcesses(t *testing.T) {
 		},
 		View: func() *catalog.State { return view }, Client: func() *http.Client { return http.DefaultClient }, Self: "http://self",
 	}
-	err := s.Ask(t.Context(), catalog.LevelJoin)
+	err := s.Ask(t.Context())
 	var refusal *cluster.OlderError
 	if !errors.As(err, &refusal) || !errors.Is(err, catalog.ErrOlder) || refusal.Hint() == "" {
 		t.Fatalf("got %v", err)
 	}
-	want := []string{"controller c2 at " + old + " supports level 0", "controller c4 is unreachable (its address is not known yet)", "worker w2 at " + old + " supports level 0"}
+	want := []string{"controller c2 at " + old + " runs an earlier release", "controller c4 is unreachable (its address is not known yet)", "worker w2 at " + old + " runs an earlier release"}
 	if got := strings.Join(refusal.Processes, "\n"); got != strings.Join(want, "\n") {
 		t.Errorf("refused for\n%s", got)
 	}
 }
 
-func TestAFailedWorkerBlocksALevelOnlyWhileItIsRegistered(t *testing.T) {
+func TestAFailedWorkerBlocksTheFormatOnlyWhileItIsRegistered(t *testing.T) {
 	up := serve(t, upgraded)
 	dead := httptest.NewServer(http.HandlerFunc(upgraded))
 	dead.Close()
@@ -79,7 +79,7 @@ func TestAFailedWorkerBlocksALevelOnlyWhileItIsRegistered(t *testing.T) {
 		},
 		Client: func() *http.Client { return http.DefaultClient },
 	}
-	if err := s.Ask(t.Context(), catalog.LevelJoin); err != nil || views.Load() != 2 {
+	if err := s.Ask(t.Context()); err != nil || views.Load() != 2 {
 		t.Errorf("after %d rounds: %v", views.Load(), err)
 	}
 }

@@ -107,7 +107,6 @@ type Controller struct {
 	base       int64
 	history    history
 	losses     losses
-	merger     merger
 	folder     folder
 	stuck      stuck
 	savepoints savepoints
@@ -115,8 +114,7 @@ type Controller struct {
 	outbox     *outbox
 	// term counts the changes of leadership that this node has seen. What was
 	// begun under another is not gone on with: who led between may have swept it.
-	term     atomic.Uint64
-	raisedAt atomic.Int64 // see raiseLevel
+	term atomic.Uint64
 }
 
 // New makes a controller; Run starts it.
@@ -287,9 +285,7 @@ func (c *Controller) catchUp(ctx context.Context, core *scheduler.Core, event sc
 	case scheduler.SavepointRequested:
 		uid = e.UID
 	case scheduler.CheckpointNeeded:
-		if uid = e.UID; e.Urgent {
-			c.raiseLevel(ctx)
-		}
+		uid = e.UID
 	default:
 		return // an answer to what the core asked
 	}
@@ -397,11 +393,6 @@ func (c *Controller) propose(parent context.Context, a scheduler.Propose, lost *
 	if commit, ok := a.Command.(*catalog.CommitCheckpoints); ok && err == nil {
 		err = failpoint.Hit(failpoint.CheckpointCommit)
 		c.history.committed(commit)
-		for _, item := range commit.Items {
-			if p, ok := c.options.Node.View().Pipeline(item.UID); ok && p.Job.Last != nil && p.Job.Last.ID == item.ID {
-				c.mergeAfter(parent, item.UID, *p.Job.Last)
-			}
-		}
 	}
 	if lost != nil && err == nil {
 		c.losses.add(lost)

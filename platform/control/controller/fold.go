@@ -44,11 +44,6 @@ type backlog struct {
 	running bool
 }
 
-// logEnabled reports whether the cluster can have logged checkpoints.
-func (c *Controller) logEnabled() bool {
-	return c.options.Tier != nil && c.options.Node.View().Settings.Level >= catalog.LevelCheckpointLog
-}
-
 // onDemandCPUs returns 0 while every checkpoint would cause requests to a bucket.
 func (c *Controller) onDemandCPUs() int {
 	if c.options.Tier != nil && !c.options.Tier.Available() {
@@ -59,7 +54,7 @@ func (c *Controller) onDemandCPUs() int {
 
 // canLog reports whether the next checkpoint of a pipeline can be stored in the log.
 func (c *Controller) canLog(uid string) bool {
-	if !c.logEnabled() || !c.options.Tier.Available() {
+	if c.options.Tier == nil || !c.options.Tier.Available() {
 		return false
 	}
 	c.folder.mu.Lock()
@@ -103,9 +98,7 @@ func (c *Controller) runLog(ctx context.Context) {
 			tick := time.NewTicker(period)
 			defer tick.Stop()
 			for {
-				if c.logEnabled() {
-					task()
-				}
+				task()
 				select {
 				case <-tick.C:
 				case <-ctx.Done():

@@ -20,14 +20,6 @@ func coded(code string) *jobgraph.Graph {
 	return g
 }
 
-// keeping raises the catalog level so that the catalog retains revisions.
-func (h *house) keeping() {
-	h.t.Helper()
-	if err := h.node.Raise(h.t.Context(), catalog.LevelRevisions); err != nil {
-		h.t.Fatal(err)
-	}
-}
-
 func (h *house) runs(uid string, revision, attempt uint64) {
 	h.t.Helper()
 	h.until(uid, "revision "+strconv.FormatUint(revision, 10), func(j catalog.Job) bool { return j.Revision == revision && j.State == catalog.JobRunning })
@@ -39,7 +31,6 @@ func (h *house) runs(uid string, revision, attempt uint64) {
 func TestTasksAreHotSwappedWithoutARestart(t *testing.T) {
 	w := runtimetest.NewWorld(3, 500)
 	open(t, w, inMemory(), func(t *testing.T, h *house) {
-		h.keeping()
 		uid := h.give(coded("one"), nil, false)
 		h.runs(uid, 1, 1)
 		w.Allow(100)
@@ -82,7 +73,6 @@ func TestCodeThatFailsImmediatelyIsRolledBack(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := runtimetest.NewWorld(3, 300)
 			open(t, w, inMemory(), func(t *testing.T, h *house) {
-				h.keeping()
 				uid := h.give(coded("one"), nil, false)
 				h.runs(uid, 1, 1)
 				w.Allow(100)

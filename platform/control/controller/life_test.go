@@ -94,7 +94,7 @@ func TestAMergeIsNotSweptByWhoHasNotSeenTheCheckpointThatNamesIt(t *testing.T) {
 				return j.Last != nil && (before.Last == nil || j.Last.ID > before.Last.ID) && !j.Unpublished()
 			})
 			if before.Last != nil {
-				h.sweepBy(uid, before, h.control.MergesInFlight(uid, before.Last.ID))
+				h.sweepBy(uid, before)
 				h.whole(uid)
 			}
 			before = j
@@ -388,8 +388,8 @@ func TestLeadershipThatIsLostAndGainedAgainLeavesTheAttemptAlone(t *testing.T) {
 				<-time.After(100 * time.Millisecond)
 			}
 			<-time.After(time.Second)
-			h.sweepBy(uid, h.job(uid), nil) // who leads now knows of no merge
-			w.Allow(each * (round + 1))     // shown only when it leads again
+			h.sweepBy(uid, h.job(uid))  // who leads now knows of no merge
+			w.Allow(each * (round + 1)) // shown only when it leads again
 			lead(nodes[0])
 			h.shown(uid)
 			h.whole(uid)

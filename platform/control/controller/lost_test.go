@@ -13,9 +13,9 @@ import (
 func TestALostWorkerIsListedUntilItRejoins(t *testing.T) {
 	open(t, runtimetest.NewWorld(3, 300), inMemory(), func(t *testing.T, h *house) {
 		enter := func() uint64 {
-			return h.propose(&catalog.RegisterWorker{At: time.Now().UnixMicro(), ID: "other", Address: "other:7070", Node: "rack-2", Slots: 1, Version: "v1"}).Number
+			return h.propose(&catalog.RegisterWorker{At: time.Now().UnixMicro(), ID: "other", Address: "other:7070", Node: "rack-2", Slots: 1, Version: "v1", Level: catalog.Format}).Number
 		}
-		left := h.propose(&catalog.RegisterWorker{At: time.Now().UnixMicro(), ID: "guest", Address: "guest:7070", Slots: 1, Version: "v1"}).Number
+		left := h.propose(&catalog.RegisterWorker{At: time.Now().UnixMicro(), ID: "guest", Address: "guest:7070", Slots: 1, Version: "v1", Level: catalog.Format}).Number
 		h.propose(&catalog.RemoveWorker{At: time.Now().UnixMicro(), Epoch: left, Reason: "it left", Left: true})
 		begun := time.Now()
 		epoch := enter()

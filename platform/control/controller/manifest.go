@@ -27,7 +27,7 @@ const (
 // store that is full or away is tried again for as long as the attempt lives:
 // what changed in the epoch is in no other checkpoint.
 func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifest) scheduler.Event {
-	if a.Same && !c.merges(a.UID, a.Attempt) && !c.lastIsLogged(a.UID) {
+	if a.Same && !c.lastIsLogged(a.UID) {
 		c.history.dropped(a.UID, a.ID)
 		return scheduler.ManifestWritten{UID: a.UID, Attempt: a.Attempt, ID: a.ID, Same: true}
 	}
@@ -75,7 +75,7 @@ func (c *Controller) storeManifest(ctx context.Context, a scheduler.WriteManifes
 		c.folder.add(a.UID, added+size)
 	}
 	if !out.Logged {
-		if a.Frequent && c.options.Node.View().Settings.Level >= catalog.LevelBlobWAL {
+		if a.Frequent {
 			ctx = blob.ShortLived(ctx)
 		}
 		if a.Frequent && c.options.Tier == nil {
@@ -144,9 +144,6 @@ func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifes
 		}
 		added += part.ObjectBytes + int64(len(b))
 		parts = append(parts, part)
-	}
-	if merged := c.merged(a.UID, a.Attempt, a.ID); merged != nil {
-		parts = append(parts, merged)
 	}
 	kind := snapshot.Checkpoint
 	if a.Kind == scheduler.ForSavepoint {

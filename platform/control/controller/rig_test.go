@@ -266,16 +266,15 @@ func (h *house) names(uid string) (names []string) {
 // sweep deletes what nothing names, as the server's housekeeping does.
 func (h *house) sweep(uid string) {
 	h.t.Helper()
-	j := h.job(uid)
-	h.sweepBy(uid, j, h.control.MergesInFlight(uid, j.Last.ID))
+	h.sweepBy(uid, h.job(uid))
 }
 
 // sweepBy sweeps by what was read of the catalog some time ago.
-func (h *house) sweepBy(uid string, j catalog.Job, merges []uint64) {
+func (h *house) sweepBy(uid string, j catalog.Job) {
 	h.t.Helper()
 	roots := snapshot.Roots{Pipeline: uid, Newest: j.Last.ID}
 	if j.State.HasTasks() {
-		roots.Live, roots.InFlight = []uint64{j.Attempt}, merges
+		roots.Live = []uint64{j.Attempt}
 	}
 	for _, cp := range append([]catalog.Checkpoint{*j.Last}, j.Retained...) {
 		roots.Kept = append(roots.Kept, h.manifest(uid, cp))

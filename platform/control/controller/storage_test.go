@@ -3,7 +3,6 @@ package controller_test
 import (
 	"context"
 	"io"
-	"math"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -52,14 +51,6 @@ func (s heldReads) Get(ctx context.Context, name string, offset, length int64) (
 	return s.Store.Get(ctx, name, offset, length)
 }
 
-func (h *house) raiseLevel() {
-	h.t.Helper()
-	if err := h.node.Raise(h.t.Context(), catalog.LevelJoin); err != nil {
-		h.t.Fatal(err)
-	}
-	h.propose(&catalog.RaiseLevel{Level: catalog.LevelWorkerStorage, Worker: math.MaxUint64})
-}
-
 // step lets the sources read more rows of each split, and waits until they are published.
 func (h *house) step(uid string, rows int64) catalog.Job {
 	h.t.Helper()
@@ -72,7 +63,6 @@ func (h *house) step(uid string, rows int64) catalog.Job {
 // startGrowing starts a pipeline in which every row of a single split adds a key.
 func (h *house) startGrowing() string {
 	h.t.Helper()
-	h.raiseLevel()
 	h.world.BatchRows = 1000
 	g := graph()
 	g.Stages[1].Operators[0].Key, g.Edges[0].Key = [][]string{{"seq"}}, []string{"seq"}
@@ -162,15 +152,14 @@ func TestABacklogDoesNotWaitForTheCheckpointInterval(t *testing.T) {
 		w.Allow(rows + 1)
 		j := h.state(uid, catalog.JobFinished)
 		h.exact(splits * (rows + 1))
-		if level := h.node.View().Settings.Level; j.Restarts != 0 || level != catalog.LevelWorkerStorage {
-			t.Errorf("%d restarts at level %d", j.Restarts, level)
+		if j.Restarts != 0 {
+			t.Errorf("%d restarts", j.Restarts)
 		}
 	})
 }
 
 func TestOutputIsCommittedOnDemand(t *testing.T) {
 	open(t, runtimetest.NewWorld(1, 100), inMemory(), func(t *testing.T, h *house) {
-		h.raiseLevel()
 		uid := h.applyRealSink(func(r *catalog.Revision) { r.IntervalMs, r.PauseMs = 0, 0 })
 		for range 50 {
 			begin := time.Now()

@@ -30,7 +30,7 @@ func (c *Controller) Roots(ctx context.Context, p *catalog.Pipeline) (snapshot.R
 	durable := p.Job.Durable()
 	roots := snapshot.Roots{Pipeline: p.UID, Newest: durable.ID}
 	if p.Job.State.HasTasks() {
-		roots.Live, roots.InFlight = []uint64{p.Job.Attempt}, c.MergesInFlight(p.UID, durable.ID)
+		roots.Live = []uint64{p.Job.Attempt}
 	}
 	if p.Job.Unfolded() {
 		roots.Live = append(roots.Live, durable.Attempt)

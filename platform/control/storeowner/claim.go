@@ -24,7 +24,7 @@ const maxReads = 3
 type claim struct {
 	Number  uint64 `json:"-"`
 	Cluster string `json:"cluster"`
-	// Token is in the catalog before it is in the store. It is empty below catalog.LevelStoreOwnership.
+	// Token is in the catalog before it is in the store. Earlier releases also wrote claims without one.
 	Token string `json:"token,omitempty"`
 	// Revision is that of the catalog that made the claim.
 	Revision uint64    `json:"revision"`

@@ -246,9 +246,6 @@ func (o *Owner) prepare(ctx context.Context, newest *claim) (claim, error) {
 	if next.Cluster == "" {
 		return next, errors.New("the cluster is not initialized yet")
 	}
-	if view.Settings.Level < catalog.LevelStoreOwnership {
-		return next, o.options.Catalog.Barrier(ctx)
-	}
 	// A token is reused until a write of it completes, so that an outage of the store does not fill the Raft log.
 	if tokens := view.Settings.StoreTokens; len(tokens) == 0 || tokens[len(tokens)-1] != o.pending || o.pending == command.Held {
 		if _, err := o.options.Catalog.Propose(ctx, command); err != nil {

@@ -39,8 +39,8 @@ func open(state *catalog.State, store blob.Store) *cluster {
 	return c
 }
 
-func newCatalog(id string, level int) *catalog.State {
-	state, _, _ := catalog.New().Apply(&catalog.RaiseLevel{Level: level})
+func newCatalog(id string) *catalog.State {
+	state, _, _ := catalog.New().Apply(&catalog.RaiseLevel{Level: catalog.Format})
 	state, _, _ = state.Apply(&catalog.InitCluster{ClusterID: id})
 	return state
 }
@@ -53,13 +53,13 @@ func TestOnlyTheCatalogWithTheNewestClaimMayDelete(t *testing.T) {
 	ctx, random := t.Context(), rand.New(rand.NewPCG(testseed.Next(t), 0))
 	for range 200 {
 		store := memblob.New(memblob.Options{})
-		clusters, knows, latest := []*cluster{open(newCatalog("first", catalog.HighestLevel), store)}, []int{0}, 0
+		clusters, knows, latest := []*cluster{open(newCatalog("first"), store)}, []int{0}, 0
 		for step := range 40 {
 			i := random.IntN(len(clusters))
 			c, owns := clusters[i], knows[i] == latest
 			switch random.IntN(7) {
 			case 0:
-				clusters, knows = append(clusters, open(newCatalog(fmt.Sprint("new", step), catalog.HighestLevel), store)), append(knows, 0)
+				clusters, knows = append(clusters, open(newCatalog(fmt.Sprint("new", step)), store)), append(knows, 0)
 			case 1:
 				clusters, knows = append(clusters, open(c.state, store)), append(knows, knows[i])
 			case 2:
@@ -94,7 +94,7 @@ func TestAFailureAtAnyStepDoesNotLoseOwnership(t *testing.T) {
 	for _, kind := range []blobfault.Kind{blobfault.Fail, blobfault.Late, blobfault.Full} {
 		for step := 1; step < 14; step++ {
 			store := blobfault.New(memblob.New(memblob.Options{}), blobfault.Plan{})
-			c := open(newCatalog("c", catalog.HighestLevel), store)
+			c := open(newCatalog("c"), store)
 			if err := c.Renew(ctx); err != nil {
 				t.Fatal(err)
 			}
@@ -129,7 +129,7 @@ func (s overwriting) Put(ctx context.Context, name string, r io.Reader) (blob.In
 
 func TestAnOverwrittenClaimIsNoticed(t *testing.T) {
 	ctx, store := t.Context(), memblob.New(memblob.Options{})
-	c := open(newCatalog("c", catalog.HighestLevel), overwriting{store, func() {
+	c := open(newCatalog("c"), overwriting{store, func() {
 		store.Delete(ctx, claimName(1))
 		blob.PutBytes(ctx, store, claimName(1), []byte(`{"cluster":"rival","token":"t"}`))
 	}})
@@ -139,33 +139,39 @@ func TestAnOverwrittenClaimIsNoticed(t *testing.T) {
 }
 
 func TestARecoveredControllerTakesOverOnlyItsOwnClustersStore(t *testing.T) {
-	ctx := t.Context()
-	for _, level := range []int{catalog.LevelBucketCopies, catalog.HighestLevel} {
-		store := memblob.New(memblob.Options{})
-		lagging := newCatalog("c", level)
-		leader := open(lagging, store)
-		leader.Propose(ctx, &catalog.CreateNamespace{Name: "n"})
-		if err := leader.Renew(ctx); err != nil {
-			t.Fatal(err)
+	ctx, store, lagging := t.Context(), memblob.New(memblob.Options{}), newCatalog("c")
+	leader := open(lagging, store)
+	if err := leader.Renew(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if err := open(lagging, store).Renew(ctx); !isForeign(err) {
+		t.Errorf("an old catalog got %v", err)
+	}
+	if err := open(newCatalog("other").Recovered("node"), store).Renew(ctx); !isForeign(err) {
+		t.Errorf("another recovered cluster got %v", err)
+	}
+	if err := open(lagging.Recovered("node"), store).Renew(ctx); err != nil {
+		t.Errorf("the recovered controller got %v", err)
+	}
+	if err := leader.Renew(ctx); !isForeign(err) {
+		t.Errorf("the lost leader got %v", err)
+	}
+}
+
+func TestAClaimWithoutATokenBelongsToACatalogThatHasItsRevision(t *testing.T) {
+	ctx, store, lagging := t.Context(), memblob.New(memblob.Options{}), newCatalog("c")
+	original, stale := open(lagging, store), open(lagging, store)
+	original.Propose(ctx, &catalog.CreateNamespace{Name: "n"})
+	if _, err := blob.PutBytes(ctx, store, claimName(1), fmt.Appendf(nil, `{"cluster":"c","revision":%d}`, original.state.Revision)); err != nil {
+		t.Fatal(err)
+	}
+	for i := range 3 { // its revision overtakes that of the claim
+		if err := stale.Renew(ctx); !isForeign(err) {
+			t.Errorf("an old catalog got %v", err)
 		}
-		if level < catalog.LevelStoreOwnership && len(leader.state.Settings.StoreTokens) > 0 {
-			t.Errorf("a catalog at level %d contains tokens", level)
-		}
-		stale := open(lagging, store)
-		for i := range 3 { // its revision overtakes that of the claim
-			if err := stale.Renew(ctx); !isForeign(err) {
-				t.Errorf("level %d: an old catalog got %v", level, err)
-			}
-			stale.Propose(ctx, &catalog.CreateNamespace{Name: fmt.Sprint("m", i)})
-		}
-		if err := open(newCatalog("other", level).Recovered("node"), store).Renew(ctx); !isForeign(err) {
-			t.Errorf("level %d: another recovered cluster got %v", level, err)
-		}
-		if err := open(lagging.Recovered("node"), store).Renew(ctx); err != nil {
-			t.Errorf("level %d: the recovered controller got %v", level, err)
-		}
-		if err := leader.Renew(ctx); !isForeign(err) {
-			t.Errorf("level %d: the lost leader got %v", level, err)
-		}
+		stale.Propose(ctx, &catalog.CreateNamespace{Name: fmt.Sprint("m", i)})
+	}
+	if err := original.Renew(ctx); err != nil {
+		t.Errorf("the original got %v", err)
 	}
 }

@@ -7,11 +7,9 @@ import (
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
-	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 const awaitingPipeline = `pipeline: p
@@ -56,9 +54,6 @@ func TestOperatorsShareAnEndpoint(t *testing.T) {
 	if e := c.Endpoints["risk"]; e.Operators != 2 || e.Headers["Authorization"] != "Bearer ${secret:team/nothing}" || !udf.Awaits(op) {
 		t.Errorf("endpoint %+v, states %v", e, op.State)
 	}
-	if level := registry.RequiredLevel(plan.Graph); level != catalog.LevelEndpoints {
-		t.Errorf("the graph requires level %d, want %d", level, catalog.LevelEndpoints)
-	}
 }
 
 func TestAnUnkeyedFunctionAwaitsInOneTask(t *testing.T) {
@@ -82,8 +77,8 @@ functions:
 	if len(problems) > 0 || len(plan.Warnings) > 0 {
 		t.Fatal(problems)
 	}
-	if graph, _ := json.Marshal(plan.Graph); !strings.Contains(string(graph), `"service":"lambda"`) || registry.RequiredLevel(plan.Graph) != catalog.LevelWorkflows {
-		t.Errorf("level %d, graph %s", registry.RequiredLevel(plan.Graph), graph)
+	if graph, _ := json.Marshal(plan.Graph); !strings.Contains(string(graph), `"service":"lambda"`) {
+		t.Errorf("graph %s", graph)
 	}
 	for _, c := range [][3]string{{"endpoint: fn", "endpoint: other", "does not declare"}, {"function.name", "name", "only supported placeholder"}} {
 		if _, problems := planAwaiting(t, strings.Replace(text, c[0], c[1], 1)); len(problems) == 0 || !strings.Contains(problems[0].Message, c[2]) {

@@ -5,11 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planversion"
-	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 func TestAPipelineFileUsesTheSQLOperatorsOnlyInVersion3(t *testing.T) {
@@ -49,8 +47,8 @@ sinks: {out: {topic: out, input: j, format: json}}
 			t.Errorf("version %d: got the kinds %q, want %q", version, got, want)
 		}
 		isNew := version == planversion.V3
-		if level := registry.RequiredLevel(p.Graph); isNew != (level == catalog.LevelPlanVersion3) || isNew != (planversion.Of(p.Graph) > planversion.V1) {
-			t.Errorf("version %d: the graph has version %d and requires level %d", version, planversion.Of(p.Graph), level)
+		if isNew != (planversion.Of(p.Graph) > planversion.V1) {
+			t.Errorf("version %d: the graph has version %d", version, planversion.Of(p.Graph))
 		}
 		n := 0
 		for range p.Graph.Operators() {

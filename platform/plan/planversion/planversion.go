@@ -6,7 +6,6 @@
 package planversion
 
 import (
-	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -23,15 +22,6 @@ const (
 	// Latest is the version of local runs, and the one to which --replan moves a pipeline.
 	Latest = V3
 )
-
-// Default returns the version of new plans if all processes support a catalog level. It is at least version 2, for
-// which a new pipeline raises the level.
-func Default(level int) Version {
-	if level >= catalog.LevelPlanVersion3 {
-		return V3
-	}
-	return V2
-}
 
 // Of returns the version with which a job graph was planned. Graphs that record none are of version 1.
 func Of(g *jobgraph.Graph) Version { return max(V1, Version(g.PlanVersion), Version(g.FileVersion)) }

@@ -12,11 +12,3 @@ func TestEveryFeatureHasAFirstVersion(t *testing.T) {
 		}
 	}
 }
-
-func TestVersion3IsTheDefaultOnlyAtItsLevel(t *testing.T) {
-	for level, want := range map[int]Version{0: V2, 32: V2, 36: V2, 37: V3} {
-		if got := Default(level); got != want {
-			t.Errorf("level %d: version %d, want %d", level, got, want)
-		}
-	}
-}

@@ -6,13 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 const mirrorCatalogs = `SET 'parallelism.default' = '4';
@@ -45,9 +43,6 @@ func planMirror(t *testing.T, statement string) (ids []string, ends []lineage.Co
 				t.Errorf("%s has parallelism %d and the configuration %s", o.ID, stage.Parallelism, o.Config)
 			}
 		}
-	}
-	if level := registry.RequiredLevel(plan.Graph); level < catalog.LevelResync {
-		t.Errorf("the graph requires only level %d", level)
 	}
 	return ids, ends
 }

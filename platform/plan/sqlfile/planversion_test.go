@@ -3,7 +3,6 @@ package sqlfile_test
 import (
 	"testing"
 
-	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -33,10 +32,6 @@ func TestTheJobGraphRecordsThePlanVersion(t *testing.T) {
 		}
 		if plan.Graph.PlanVersion != c.recorded {
 			t.Errorf("%q with default %d: the graph records %d, want %d", c.set, c.fallback, plan.Graph.PlanVersion, c.recorded)
-		}
-		// Release 9edf33cb supports level 32 and job graph version 6.
-		if level, format := registry.RequiredLevel(plan.Graph), plan.Graph.Version; level > 32 != (c.recorded == 3) || format > 6 != (c.recorded == 3) {
-			t.Errorf("plan version %d requires level %d and job graph version %d", c.recorded, level, format)
 		}
 	}
 	if _, problems := sqlfile.Parse("p", "SET 'pipeline.plan-version' = '4';"+sales+view, nil); len(problems) != 1 || problems[0].Hint != "use 1, 2 or 3" {

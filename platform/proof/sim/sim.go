@@ -155,11 +155,6 @@ func (c *Cluster) run(ctx context.Context) error {
 		}
 	}
 	for i := range c.o.Faults {
-		if i == c.variant.raiseBefore {
-			if err := c.raiseLevel(ctx); err != nil {
-				return err
-			}
-		}
 		c.world.Allow(c.o.Rows * int64(i) / int64(c.o.Faults+1))
 		if err := c.fault(ctx); err != nil {
 			return err
@@ -200,12 +195,7 @@ func (c *Cluster) propose(ctx context.Context, command func() catalog.Command, f
 	for time.Now().Before(deadline) {
 		if v := c.leader(); v != nil {
 			limited, cancel := context.WithTimeout(ctx, 5*time.Second)
-			what := command()
-			err := v.node.Raise(limited, catalog.Needs(what))
-			var r catalog.Result
-			if err == nil {
-				r, err = v.node.Propose(limited, what)
-			}
+			r, err := v.node.Propose(limited, command())
 			cancel()
 			if err == nil || slices.ContainsFunc(final, func(f error) bool { return errors.Is(err, f) }) {
 				return r, err

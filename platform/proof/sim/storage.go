@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -15,10 +14,9 @@ import (
 
 // variant is the storage configuration of a run. Its limits are so low that a few rows reach them.
 type variant struct {
-	realSink    bool
-	bufferRows  int // of a real sink, after which it spills
-	volumeBits  int // if not 0, segments are stored in volumes instead of manifests
-	raiseBefore int // the fault before which the catalog is raised to its highest level
+	realSink   bool
+	bufferRows int // of a real sink, after which it spills
+	volumeBits int // if not 0, segments are stored in volumes instead of manifests
 	// checkpointLog treats the object store as a bucket, with a checkpoint log next to it.
 	checkpointLog bool
 	directory     bool // the object store is a real directory with a write-ahead log
@@ -29,20 +27,13 @@ type variant struct {
 func newVariant(plan *random) variant {
 	v := variant{
 		realSink: plan.chance(0.7), bufferRows: []int{0, 2, 5}[plan.intn(3)],
-		volumeBits: []int{0, 7}[plan.intn(2)], raiseBefore: []int{0, 0, 5, -1}[plan.intn(4)], checkpointLog: plan.chance(0.6),
+		volumeBits: []int{0, 7}[plan.intn(2)], checkpointLog: plan.chance(0.6),
 	}
 	v.directory, v.stateOnDisk = !v.checkpointLog, plan.chance(0.5)
 	if v.directory {
 		v.roundsFrom = plan.intn(3)
 	}
 	return v
-}
-
-func (c *Cluster) raiseLevel(ctx context.Context) error {
-	_, err := c.propose(ctx, func() catalog.Command {
-		return &catalog.RaiseLevel{Level: catalog.HighestLevel, Worker: math.MaxUint64}
-	})
-	return err
 }
 
 // killDuringOutput lets records arrive in quick succession, and kills a process while their output is being spilled,

@@ -182,9 +182,6 @@ func (r *restoring) do(ctx context.Context, s *step) error {
 	}
 	if s.command != nil {
 		command := s.command()
-		if err := r.service.options.Node.Raise(ctx, catalog.Needs(command)); err != nil {
-			return err
-		}
 		result, err := r.service.options.Node.Propose(ctx, command)
 		if err != nil {
 			return err

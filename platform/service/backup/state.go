@@ -87,7 +87,7 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 			c := &catalog.ApplyPipeline{At: p.now(), Namespace: d.Namespace, Name: d.Name, Nonce: nonce, Revision: revision, Desired: catalog.DesiredStopped}
 			if d.Savepoint != 0 {
 				c.From = catalog.StartFrom{Savepoint: p.ids[d.Savepoint], Positions: from}
-				c.Diverges = (d.RanOn || from != catalog.PositionsKeep) && service.RecordsDivergences()
+				c.Diverges = d.RanOn || from != catalog.PositionsKeep
 			}
 			return c
 		},

@@ -139,9 +139,6 @@ func (x *execution) apply(ctx context.Context, d *frontend.Definition, what stri
 		return nil, err
 	}
 	defer release()
-	if err := x.deploy.Options.Node.Raise(ctx, catalog.LevelViewApplications); err != nil {
-		return nil, fmt.Errorf("create %s: %w", what, err)
-	}
 	p, exists := x.deploy.Catalog().PipelineNamed(x.namespace, s.pipeline)
 	if !exists {
 		return x.deploy.Apply(ctx, &weirv1.ApplyPipelineRequest{Namespace: x.namespace, File: s.text})

@@ -59,7 +59,7 @@ func (s *Service) ResumePipeline(ctx context.Context, p *catalog.Pipeline, r *we
 	if last := p.Job.Last; from.Checkpoint == 0 || last != nil && from.Checkpoint == last.ID {
 		from = catalog.StartFrom{} // where it starts anyway
 		if last != nil && last.Logged && AtRest(p) && r.GetDoubt() == weirv1.ResumePipelineRequest_DOUBT_UNSPECIFIED {
-			from.Checkpoint = last.ID // selects the bucket's copy below catalog.LevelBucketCopies
+			from.Checkpoint = last.ID // selects the bucket's copy, if the job still refers to the checkpoint log
 		}
 	} else if !from.AllowDuplicates {
 		return nil, problem.Hint(problem.Refuse(ErrRefused, "cannot resume pipeline %s from checkpoint %d: output published after that checkpoint would be duplicated", p.Name, from.Checkpoint),
@@ -105,11 +105,6 @@ var doubts = map[weirv1.ResumePipelineRequest_Doubt]catalog.Doubt{
 
 func (s *Service) desire(ctx context.Context, p *catalog.Pipeline, c *catalog.SetDesired) (*weirv1.Pipeline, error) {
 	c.At, c.UID = s.Now(), p.UID
-	if c.AcceptLoss {
-		if err := s.Options.Node.Raise(ctx, catalog.Needs(c)); err != nil {
-			return nil, err
-		}
-	}
 	if _, err := s.Options.Node.Propose(ctx, c); err != nil {
 		return nil, err
 	}

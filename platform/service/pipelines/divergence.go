@@ -6,7 +6,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	formats "github.com/weirstream/weir/platform/record/format/all"
-	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -19,10 +18,4 @@ func IsMaintainedSink(o *jobgraph.Operator) bool {
 	key, _ := to.Options["key"].(string)
 	format, _ := to.Options["format"].(string)
 	return c.Mode != connector.Append || formats.TellsChanges(format) || key != "" && to.SinkCapabilities().Upserts
-}
-
-// RecordsDivergences reports whether catalog.ApplyPipeline.Diverges can be set without raising the catalog level, which
-// would prevent a downgrade.
-func (s *Service) RecordsDivergences() bool {
-	return s.Catalog().Settings.Level >= catalog.LevelPlanVersion3
 }

@@ -104,8 +104,6 @@ type Options struct {
 	// external systems.
 	OpenSource func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
 	Connects   bool
-	// CheckpointLog reports whether state is in a bucket, where on-demand checkpoints require the checkpoint log.
-	CheckpointLog bool
 	// CheckDestination returns an error if a sink cannot write to its destination. It is called only if Connects is set.
 	CheckDestination func(ctx context.Context, namespace string, sink *jobgraph.Operator) error
 	// Describe infers the columns of a source from its external system.

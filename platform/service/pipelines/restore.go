@@ -39,6 +39,9 @@ func (s *Service) Definition(ctx context.Context, r *catalog.Revision) (graph, f
 
 // KeepDefinition takes what Definition gave elsewhere. The caller holds Naming until the catalog names both.
 func (s *Service) KeepDefinition(ctx context.Context, graph, file []byte) error {
+	if err := s.Options.Node.RequireFormat(ctx); err != nil {
+		return err
+	}
 	if err := s.PutObject(ctx, objects.Graph(jobgraph.DigestOf(graph)), graph); err != nil {
 		return fmt.Errorf("cannot store the job graph: %w", err)
 	}

@@ -122,9 +122,6 @@ func (s *Service) RunSchedule(ctx context.Context) {
 func (s *Service) createScheduled(ctx context.Context, uid string) error {
 	ctx, cancel := context.WithTimeout(ctx, makeLimit)
 	defer cancel()
-	if err := s.options.Node.Raise(ctx, catalog.LevelScheduledSavepoints); err != nil {
-		return err
-	}
 	return s.options.MakeScheduled(ctx, uid)
 }
 

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
@@ -46,9 +45,6 @@ func (s *Service) DefineObject(ctx context.Context, namespace, script string, d 
 		}
 	}
 	c := &catalog.DefineTables{At: s.options.Clock().UnixMicro(), Namespace: namespace, Tables: []catalog.TableChange{change}}
-	if err := s.options.Node.Raise(ctx, catalog.Needs(c)); err != nil {
-		return "", fmt.Errorf("define %s: %w", what, err)
-	}
 	_, err := s.options.Node.Propose(ctx, c)
 	return verb + what, err
 }

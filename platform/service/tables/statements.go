@@ -106,9 +106,6 @@ func (d *drafts) createView(s *syntax.CreateView) error {
 	if err := d.check(d.alone(s), name.Text); err != nil {
 		return err
 	}
-	if s.Query.Embedded != nil {
-		d.level = catalog.LevelViewApplications
-	}
 	return d.make(name, s.String(), s.Replace, true)
 }
 

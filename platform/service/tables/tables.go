@@ -75,7 +75,6 @@ type drafts struct {
 	changed   map[string]*catalog.TableChange
 	order     []string // of their names
 	done      []string
-	level     int // the catalog level that the syntax of the statements requires
 }
 
 // table returns the current draft of a table or view, or nil if it does not exist.
@@ -158,9 +157,6 @@ func (d *drafts) keep() error {
 		return err
 	}
 	node := d.service.options.Node
-	if err := node.Raise(d.ctx, max(d.level, catalog.Needs(c))); err != nil {
-		return fmt.Errorf("define tables: %w", err)
-	}
 	_, err := node.Propose(d.ctx, c)
 	return err
 }

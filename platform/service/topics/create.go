@@ -143,9 +143,6 @@ func (s *Service) SystemEntry(namespace, name, why string, keep catalog.Retentio
 	if late := s.today(&catalog.Topic{Namespace: namespace, Name: name, System: why}).Late; there || !late || jetstream.CheckName(name) != nil {
 		return nil
 	}
-	if catalog.Needs(&c) > s.options.Node.View().Settings.Level { // CreateSystem raises the level
-		return nil
-	}
 	c.At, c.Stream, c.Replicas = s.now(), jetstream.StreamName(namespace, name), s.Replicas()
 	return &c
 }
@@ -165,9 +162,6 @@ func (s *Service) create(ctx context.Context, c catalog.CreateTopic) (*catalog.T
 	}
 	if err := s.checkMapping(ctx, &c); err != nil {
 		return nil, err
-	}
-	if err := s.options.Node.Raise(ctx, catalog.Needs(&c)); err != nil {
-		return nil, fmt.Errorf("create topic %s: %w", c.Name, err)
 	}
 	if c.Replicas > 0 {
 		return s.enter(ctx, c)
@@ -202,14 +196,13 @@ func (s *Service) enter(ctx context.Context, c catalog.CreateTopic) (*catalog.To
 	return t, s.sync(ctx)
 }
 
-// today is a topic as this cluster may have it: older processes want each to have its stream.
+// today returns a topic together with the owner of its streams.
 func (s *Service) today(t *catalog.Topic) jetstream.Topic {
 	topic := Convert(t)
 	if topic.Owner = s.options.Node.View().Settings.ClusterID; s.options.Owner != nil {
 		o := s.options.Owner()
 		topic.Owner, topic.FormerOwner, topic.Inherited = o.ID, o.FormerID, time.UnixMicro(t.Created).Before(o.CopiedAt)
 	}
-	topic.Late = topic.Late && s.options.Node.View().Settings.Level >= catalog.LevelLate
 	return topic
 }
 

@@ -72,7 +72,7 @@ func TestThreeNATSServersDefaultToThreeReplicas(t *testing.T) {
 			t.Errorf("%s: %d copies, the answer says %d, want %d: %v", name, copies(t, s, name), got.GetReplicas(), want, err)
 		}
 	}
-	if letters, err := s.CreateSystem(t.Context(), "default", "letters", SystemDeadLetters, catalog.Retention{}); err != nil || letters.Replicas != 3 || copies(t, s, "letters") != 3 {
+	if letters, err := s.CreateSystem(t.Context(), "default", "letters", SystemDeadLetters, catalog.Retention{}); err != nil || letters.Replicas != 3 {
 		t.Errorf("a topic of Weir's own: %+v, %v", letters, err)
 	}
 	if name := s.Single(t.Context()); name != "default/one" {

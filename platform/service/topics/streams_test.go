@@ -111,9 +111,6 @@ func TestSearchPagesThroughSeveralStreams(t *testing.T) {
 func TestLifecycleOfATopicWithSeveralStreams(t *testing.T) {
 	s, _ := shardedService(t)
 	ctx := t.Context()
-	if level := s.options.Node.View().Settings.Level; level != catalog.LevelTopicStreams {
-		t.Errorf("the catalog is at level %d, want %d", level, catalog.LevelTopicStreams)
-	}
 	info := func() *weirv1.GetTopicResponse {
 		r, err := s.Get(ctx, &weirv1.GetTopicRequest{Name: "t"})
 		if err != nil {
@@ -163,9 +160,6 @@ func TestAnExternalNATSRequiresTheMappingFirst(t *testing.T) {
 	const source, destination = "t.*", "weir.t.default.t.{{partition(4,1)}}.k.{{wildcard(1)}}"
 	if hint, _ := problem.HintOf(err); !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(hint, `mappings { "`+source+`": "`+destination+`" }`) {
 		t.Fatalf("got %v with hint %q, want the mapping", err, hint)
-	}
-	if level := s.options.Node.View().Settings.Level; level >= catalog.LevelTopicStreams {
-		t.Errorf("the rejected request raised the catalog to level %d", level)
 	}
 	if err := server.SetMapping(source, destination); err != nil {
 		t.Fatal(err)

@@ -39,9 +39,6 @@ func (s *Service) Update(ctx context.Context, r *weirv1.UpdateTopicRequest) (*we
 	if err := cmp.Or(s.checkMayTrim(ctx, &next), s.checkSleepingReaders(ctx, t, next.Retention)); err != nil {
 		return nil, err
 	}
-	if err := s.options.Node.Raise(ctx, catalog.Needs(c)); err != nil {
-		return nil, fmt.Errorf("update topic %s: %w", t.Name, err)
-	}
 	if _, err := s.options.Node.Propose(ctx, c); err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package match
 
 import (
 	"encoding/json"
-	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
@@ -101,11 +100,6 @@ func (c *Config) timesOut() bool { return c.Absent != nil || c.Timeouts }
 
 // earliestWins reports whether a match rules out all other runs, and no run can time out.
 func (c *Config) earliestWins() bool { return c.Skip == PastLastRow && c.Within == 0 }
-
-// Extended reports whether the pattern is more than a sequence of variables, which is all that older workers support.
-func (c *Config) Extended() bool {
-	return c.timesOut() || slices.ContainsFunc(c.Pattern, func(e Element) bool { return e.Variable == Branch })
-}
 
 // Plan validates a configuration against the input and infers the output: the key, then the
 // measures.

@@ -1,5 +1,5 @@
-// Package registry describes every operator kind: how it is planned and created, and what a cluster must support to
-// run it. The planner, the server, local runs and tests all use it. To add an operator, add its package and one entry
+// Package registry describes every operator kind: how it is planned and created.
+// The planner, the server, local runs and tests all use it. To add an operator, add its package and one entry
 // in registry.go.
 package registry
 
@@ -52,10 +52,6 @@ type Descriptor struct {
 	// Plan validates a configuration against its inputs. It is nil for Internal operators.
 	Plan native.Planner
 	New  func(Deps) operator.Operator
-	// Level is the lowest catalog level at which all workers support the kind.
-	Level int
-	// ConfigLevel, if set, returns the catalog level that the options in a configuration require.
-	ConfigLevel func(config json.RawMessage) int
 	// HotSwap is what may differ between two revisions if running tasks are to switch at a barrier.
 	HotSwap jobgraph.Free
 	// Final, if set, reports whether the operator cannot accept more rows on an input after that input has ended.

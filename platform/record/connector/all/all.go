@@ -16,12 +16,10 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/blackhole"
-	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector/datagen"
 	"github.com/weirstream/weir/platform/record/connector/elastic"
 	"github.com/weirstream/weir/platform/record/connector/faker"
 	"github.com/weirstream/weir/platform/record/connector/file"
-	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/connector/http"
 	"github.com/weirstream/weir/platform/record/connector/hybrid"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -36,7 +34,6 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/topic"
 	"github.com/weirstream/weir/platform/record/connector/values"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
-	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 
 // connectors are what a pipeline file may name.
@@ -157,42 +154,6 @@ func registered(kind string) *connector.Connector {
 		}
 	}
 	return nil
-}
-
-// Later tells whether workers of commit a1daa13 do not know a connector.
-func Later(kind string) bool { return kind != Topic && kind != File && kind != Replies }
-
-// TellsChanges tells whether options of topics and files came with rows that replace or
-// take back others: older workers refuse them. The key of a sink is older.
-func TellsChanges(options map[string]any, reads bool) bool {
-	for option := range options {
-		if option == formatoptions.KeyFormat.Name || strings.HasPrefix(option, formatoptions.MetadataPrefix) {
-			return true
-		}
-	}
-	name, _ := options["format"].(string)
-	return reads && options["key"] != nil || formats.TellsChanges(name)
-}
-
-// later are options that came with the formats that have a schema.
-var later = []string{"schema", "message", "fields", "any_text", "ignore_bad_values", "partition"}
-
-// HasSchema tells whether options of a connector ask for a format whose records or files
-// have a schema, or for what came with those: older workers do not know any of it.
-func HasSchema(kind string, reads bool, options map[string]any) bool {
-	for option := range options {
-		if slices.Contains(later, option) || kind == File && strings.HasPrefix(option, formatoptions.MetadataPrefix) {
-			return true
-		}
-	}
-	if kind == kafkaName && reads && TellsChanges(options, true) {
-		return true
-	}
-	name, _ := options["format"].(string)
-	if path, _ := options["path"].(string); kind == File && name == "" {
-		name = formats.OfFile(path)
-	}
-	return formats.HasSchema(name) || formats.IsTable(name)
 }
 
 // Source gives the reading half of a connector.
@@ -334,24 +295,4 @@ func OpenLookup(ctx context.Context, env Environment, kind string, options json.
 		return nil, connector.InvalidConfig(err)
 	}
 	return c.Lookup.Open(ctx, env.env(ctx), v, key, rows)
-}
-
-// withBuckets are options that came with them, and with folders that are watched.
-var withBuckets = []string{"watch", "settle", "in_order", "splits", "compression", "success_after"}
-
-// HasBuckets reports whether file options use a bucket, a watched directory or a later feature,
-// which older workers do not support.
-func HasBuckets(kind string, options map[string]any) bool {
-	if kind != File {
-		return kind == hybrid.Name || kind == icebergName
-	}
-	for option := range options {
-		if slices.Contains(withBuckets, option) {
-			return true
-		}
-	}
-	path, _ := options["path"].(string)
-	partition, _ := options["partition"].(string)
-	_, _, remote := bucketoptions.Split(path)
-	return remote || strings.Contains(partition, "(")
 }

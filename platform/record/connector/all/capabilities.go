@@ -7,7 +7,6 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/http"
-	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 
 // SourceCapabilities returns the capabilities of a connector's sources. It returns none if there is no such source.
@@ -57,10 +56,4 @@ func ForCatalog(catalogType string) (found *connector.Connector, types []string)
 // UsesHTTP reports whether the configuration of a source, sink or lookup join selects the HTTP connector.
 func UsesHTTP(config json.RawMessage) bool {
 	return bytes.Contains(config, []byte(`"connector":"`+http.Connector.Name+`"`))
-}
-
-// WritesKafkaChangelog reports whether a sink writes a changelog format to Kafka, which older workers do not support.
-func WritesKafkaChangelog(kind string, options map[string]any) bool {
-	format, _ := options["format"].(string)
-	return kind == kafkaName && formats.TellsChanges(format)
 }

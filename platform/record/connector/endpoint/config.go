@@ -101,9 +101,6 @@ func (c Config) Validate() error {
 	return c.validateOAuth()
 }
 
-// UsesAccessOptions reports whether the endpoint sets OAuth or UnredactedSecrets, which older workers would ignore.
-func (c Config) UsesAccessOptions() bool { return c.OAuth != OAuth{} || len(c.UnredactedSecrets) > 0 }
-
 func (c Config) tls() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.CA != "" && !secrets.HasRef(c.CA) {

@@ -113,7 +113,7 @@ func lacksUntil(o *jobgraph.Operator) bool {
 
 // upgrade continues a backfill that an earlier release has started. Its sources are topics, and do not report their arrival.
 func (s *Service) upgrade(ctx context.Context, p, old *catalog.Pipeline, staging *jobgraph.Graph) error {
-	if err := s.Options.Node.Raise(ctx, catalog.LevelPlanVersion2); err != nil {
+	if err := s.Options.Node.RequireFormat(ctx); err != nil {
 		return err
 	}
 	original, err := s.Graph(ctx, old)

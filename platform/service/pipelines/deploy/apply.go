@@ -109,7 +109,7 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.planForCluster(ctx, definition, planOptions{canary: int(r.GetCanary()), acceptsLoss: r.GetAllowDroppedState()})
+	p, err := s.plan(ctx, definition, planOptions{canary: int(r.GetCanary()), acceptsLoss: r.GetAllowDroppedState()})
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
-	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -56,9 +55,6 @@ func TestADiffShowsWhichKeysRunWhichCode(t *testing.T) {
 func TestACanaryIsKeptWhereOnlyTheParallelismChanges(t *testing.T) {
 	a, b := catalog.Digest{1}, catalog.Digest{2}
 	runs := tried(t, counting(b.String(), `{}`), counting(a.String(), `{}`), 500)
-	if registry.RequiredLevel(runs) != catalog.LevelCanary || registry.RequiredLevel(counting(a.String(), `{}`)) != catalog.LevelReleased {
-		t.Error("the level of a graph does not tell whether it has a canary")
-	}
 	old := &catalog.Pipeline{Current: catalog.Revision{Canary: 500, Modules: []catalog.Digest{b, a}}}
 	p := &plan{definition: &definition{baseline: baseline{old: old}, retained: &old.Current, same: runs}, modules: []catalog.Digest{b}}
 	p.Plan = &planner.Plan{Graph: counting(b.String(), `{}`)}

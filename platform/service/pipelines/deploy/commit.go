@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
@@ -26,11 +27,14 @@ import (
 // commit stores the objects of a decision and records them in the catalog. It completes the command, in which the
 // caller has set what the request asks for.
 func (s *Service) commit(ctx context.Context, d *decision, c *catalog.ApplyPipeline) (catalog.Result, error) {
+	if err := s.Options.Node.RequireFormat(ctx); err != nil {
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", d.name(), err)
+	}
 	views, err := s.viewChangeOf(ctx, d)
 	if err != nil {
 		return catalog.Result{}, err
 	}
-	if !views.empty() || d.backfill != nil || d.Messages != "" || registry.RequiredLevel(d.Graph) >= catalog.LevelViews {
+	if !views.empty() || d.backfill != nil || d.Messages != "" {
 		// Function types and views are unique, so no other pipeline may claim one between the check and the catalog entry.
 		s.Typing().Lock()
 		defer s.Typing().Unlock()
@@ -73,13 +77,6 @@ func (s *Service) commitBackfill(ctx context.Context, d *decision) (_ catalog.Re
 
 // stage creates the topics that replace the beginnings of the rebuilt ones, and returns both job graphs of a backfill.
 func (s *Service) stage(ctx context.Context, g *jobgraph.Graph, b *rebuild) (final storedGraph, staging *backfill.StagingGraph, err error) {
-	level := catalog.LevelPlanVersion2
-	if b.Stored != nil {
-		level = catalog.LevelResync
-	}
-	if err := s.Options.Node.Raise(ctx, level); err != nil {
-		return final, nil, err
-	}
 	steps := b.Plan
 	steps.Topics = maps.Clone(b.Topics)
 	for _, key := range slices.Sorted(maps.Keys(b.renewed)) {
@@ -104,8 +101,11 @@ func (s *Service) stage(ctx context.Context, g *jobgraph.Graph, b *rebuild) (fin
 }
 
 // commitParallelism records the revision of a command, which differs from the current one only in its parallelism and
-// therefore requires no other topics, names or catalog level.
+// therefore requires no other topics or names.
 func (s *Service) commitParallelism(ctx context.Context, d *decision, c *catalog.ApplyPipeline) (catalog.Result, error) {
+	if err := s.Options.Node.RequireFormat(ctx); err != nil {
+		return catalog.Result{}, fmt.Errorf("rescale pipeline %s: %w", d.old.Name, err)
+	}
 	s.Naming().Lock()
 	defer s.Naming().Unlock()
 	if err := s.storePlan(ctx, d.plan, d.final, nil); err != nil {
@@ -118,27 +118,13 @@ func (s *Service) commitParallelism(ctx context.Context, d *decision, c *catalog
 // enter stores the objects of a plan, and records them in the catalog. A backfill runs staging, if it is set, until the
 // cutover.
 func (s *Service) enter(ctx context.Context, p *plan, final storedGraph, staging *backfill.StagingGraph, c *catalog.ApplyPipeline) (catalog.Result, error) {
-	if err := s.Options.Node.Raise(ctx, max(registry.RequiredLevel(final.Graph), catalog.Needs(c), p.levelOfLoad())); err != nil {
-		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
-	}
-	sleeps, err := s.letSleep(ctx, p)
-	if err != nil {
-		return catalog.Result{}, fmt.Errorf("cannot enable scale to zero for pipeline %s: %w", c.Name, err)
-	}
-	if err := s.sign(ctx, p, c); err != nil {
-		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
-	}
+	p.sign(ctx, c)
 	c.At, c.Namespace, c.Nonce, c.Revision = s.Now(), p.namespace, nonce(), p.revision(final)
 	if staging != nil {
 		c.Revision.Graph = staging.Digest
-	}
-	if staging != nil || !sleeps { // a waiting backfill must not be mistaken for an idle pipeline
-		c.Revision.SleepMs = 0
+		c.Revision.SleepMs = 0 // a waiting backfill must not be mistaken for an idle pipeline
 	}
 	c.Asleep = s.beginsAsleep(p, c)
-	if err := s.Options.Node.Raise(ctx, catalog.Needs(c)); err != nil { // for the settings of the revision
-		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
-	}
 	s.Naming().Lock()
 	defer s.Naming().Unlock()
 	commands := []catalog.Command{c}
@@ -161,6 +147,12 @@ func (s *Service) enter(ctx context.Context, p *plan, final storedGraph, staging
 		last.Err = s.makeTopics(ctx, p, true)
 	}
 	return last.Result, last.Err
+}
+
+// sign records the author of a change, and whether tasks can be hot swapped to it.
+func (p *plan) sign(ctx context.Context, c *catalog.ApplyPipeline) {
+	c.By = auth.From(ctx).ID
+	c.Alike = p.old != nil && p.savepoint == nil && jobgraph.Alike(p.oldGraph, p.Graph, registry.HotSwap())
 }
 
 // storePlan stores a graph together with the plan that it was built from. The caller holds naming until the catalog

@@ -14,8 +14,6 @@ import (
 // itself detects that a pipeline discards its checkpoints. See ADR 156.
 func (s *Service) diverges(ctx context.Context, d *decision) bool {
 	switch {
-	case !s.RecordsDivergences():
-		return false
 	case d.backfill != nil:
 		return s.backfillDiverges(ctx, d.backfill)
 	case d.start.Savepoint != "" && s.mayHaveLaterOutput(d.plan):

@@ -88,10 +88,6 @@ func (s *Service) decideBackfill(ctx context.Context, choice backfillChoice, fou
 // planWarnings returns the warnings that apply however the plan is committed.
 func (c *comparison) planWarnings() warnings {
 	found := warnings(slices.Clone(c.Warnings))
-	if c.separateLogs {
-		found.add("upgrade all processes before you create the pipeline",
-			"each CDC source has its own connection, and checkpoints can split transactions, because some processes in the cluster run an earlier release")
-	}
 	for _, o := range c.outcomes {
 		if o.previous != nil && slices.Contains(c.droppedDifferences, o.previous.ID) {
 			found.add("run the query as a new pipeline that writes to an empty destination",

@@ -2,30 +2,25 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // planOptions are the inputs of the plan stage that do not belong to the definition.
 type planOptions struct {
-	scale        planner.Scale // overrides the parallelism in the text; it can be nil
-	ownSlots     int           // the slots that the text would use without scale, or 0
-	discarded    []string      // operators of the baseline whose state is not to be reused
-	canary       int           // the share of catalog.AllKeys that runs the new code; 0 means all
-	acceptsLoss  bool          // the user accepts lost state and stale results
-	separateLogs bool          // the cluster does not support CDC sources that share a connection
+	scale       planner.Scale // overrides the parallelism in the text; it can be nil
+	ownSlots    int           // the slots that the text would use without scale, or 0
+	discarded   []string      // operators of the baseline whose state is not to be reused
+	canary      int           // the share of catalog.AllKeys that runs the new code; 0 means all
+	acceptsLoss bool          // the user accepts lost state and stale results
 }
 
 // plan is the result of the plan stage: a job graph that is adapted to the state that it continues from.
@@ -83,7 +78,7 @@ func (s *Service) plan(ctx context.Context, d *definition, o planOptions) (_ *pl
 		}
 		p.modules = append(p.modules, digest)
 	}
-	p.sleep = d.sleepsAfter(s.Catalog())
+	p.sleep = d.sleepsAfter()
 	if err := s.adapt(ctx, p); err != nil {
 		return nil, fmt.Errorf("plan pipeline %s: %w", d.name(), err)
 	}
@@ -130,36 +125,6 @@ func (s *Service) adapt(ctx context.Context, p *plan) error {
 	p.planFreshness(s.Catalog())
 	p.recordFormerDestinations()
 	return p.keepDifferences()
-}
-
-// planForCluster is like plan, but avoids the features that a process in the cluster does not support. It raises the
-// catalog level for the others.
-func (s *Service) planForCluster(ctx context.Context, d *definition, o planOptions) (*plan, error) {
-	p, err := s.plan(ctx, d, o)
-	if err != nil {
-		return nil, err
-	}
-	if d.old == nil && d.savepoint == nil && planversion.Of(p.Graph) != planversion.V1 && !d.submission.olderCluster {
-		if err = s.Options.Node.Raise(ctx, catalog.LevelPlanVersion2); errors.Is(err, catalog.ErrOlder) {
-			in := d.submission
-			in.olderCluster = true
-			if d, err = s.define(ctx, in); err == nil {
-				return s.planForCluster(ctx, d, o)
-			}
-		}
-	}
-	if err != nil || !pipelines.AnyOperator(p.Graph, sharesLog) {
-		return p, err
-	}
-	if err := s.Options.Node.Raise(ctx, catalog.LevelSharedLogs); !errors.Is(err, catalog.ErrOlder) {
-		return p, err
-	}
-	o.separateLogs = true
-	return s.plan(ctx, d, o)
-}
-
-func sharesLog(o *jobgraph.Operator) bool {
-	return o.Kind == source.Kind && source.SharedLogOf(o.Config) != ""
 }
 
 // warnings collects the warnings of a request.

@@ -46,7 +46,7 @@ func (w *world) BoundsTime() bool {
 
 // SharesLogs implements planner.LogSharing.
 func (w *world) SharesLogs() (*jobgraph.Graph, bool) {
-	return cmp.Or(w.definition.oldGraph, w.definition.replaced), !w.options.separateLogs
+	return cmp.Or(w.definition.oldGraph, w.definition.replaced), true
 }
 
 // Before implements planner.Revised.

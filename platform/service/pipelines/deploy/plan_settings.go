@@ -14,8 +14,8 @@ import (
 const DefaultRetain = 2
 
 // sleepsAfter returns the idle time after which a pipeline sleeps; 0 means never. An existing pipeline keeps its setting until
-// its file changes. The default alone must not prevent a downgrade to an older version whose pipelines still exist.
-func (d *definition) sleepsAfter(state *catalog.State) time.Duration {
+// its file changes.
+func (d *definition) sleepsAfter() time.Duration {
 	switch {
 	case d.retained != nil:
 		return time.Duration(d.retained.SleepMs) * time.Millisecond
@@ -25,10 +25,6 @@ func (d *definition) sleepsAfter(state *catalog.State) time.Duration {
 		return max(d.compiled.SleepAfter, 0)
 	case d.compiled.Freshness != 0:
 		return pipelinespec.LeastSleepAfter
-	case state.Settings.Level < catalog.LevelSleep:
-		for range state.Pipelines("") {
-			return 0
-		}
 	}
 	return pipelinespec.DefaultSleepAfter
 }

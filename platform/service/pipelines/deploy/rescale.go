@@ -49,9 +49,7 @@ func (s *Service) Rescale(ctx context.Context, r *weirv1.RescalePipelineRequest)
 			return nil, fmt.Errorf("cannot rescale pipeline %s: the pipeline %w", old.Name, err)
 		}
 	}
-	if err := s.sign(ctx, d.plan, command); err != nil {
-		return nil, fmt.Errorf("rescale pipeline %s: %w", old.Name, err)
-	}
+	d.plan.sign(ctx, command)
 	result, err := s.commitParallelism(ctx, d, command)
 	if err != nil {
 		return nil, err

@@ -23,15 +23,10 @@ import (
 // planVersion chooses the plan version of a text that sets none. continued is the graph whose state the pipeline
 // continues from, or nil.
 func (s *Service) planVersion(in submission, continued *jobgraph.Graph) planversion.Version {
-	switch {
-	case in.olderCluster:
-		return planversion.V1
-	case in.replan:
-		return planversion.Latest
-	case continued != nil:
+	if continued != nil && !in.replan {
 		return planversion.Of(continued)
 	}
-	return planversion.Default(s.Catalog().Settings.Level)
+	return planversion.Latest
 }
 
 // parser is frontend.ParseMetered or frontend.ParseAppending.

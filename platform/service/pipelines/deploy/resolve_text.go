@@ -26,9 +26,8 @@ type submission struct {
 	// typed and withTables are the text before and after the definitions of persistent tables were appended.
 	typed, withTables []byte
 
-	replan       bool // move to the latest plan version
-	backfill     bool // --backfill accompanies replan
-	olderCluster bool // a process supports only plan version 1
+	replan   bool // move to the latest plan version
+	backfill bool // --backfill accompanies replan
 }
 
 // complete makes a SQL script self-contained, so that a revision does not change with the catalog or with external

@@ -10,47 +10,31 @@ import (
 )
 
 func TestPipelinesSleepByDefaultUnlessSleepWasDisabledBefore(t *testing.T) {
-	apply := func(state *catalog.State, c catalog.Command) *catalog.State {
-		t.Helper()
-		next, _, err := state.Apply(c)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return next
-	}
 	spec := jobgraph.DigestOf([]byte("as it was"))
 	stored := func(sleepMs int64) *catalog.Pipeline {
 		return &catalog.Pipeline{Current: catalog.Revision{Spec: spec, SleepMs: sleepMs}}
 	}
-	empty := catalog.New()
-	used := apply(empty, &catalog.ApplyPipeline{Namespace: catalog.DefaultNamespace, Name: "old", Revision: catalog.Revision{
-		Graph: spec, Spec: spec, Widths: []int{1}, Delivery: catalog.AtLeastOnce,
-	}})
-	raised := apply(used, &catalog.RaiseLevel{Level: catalog.LevelSleep})
 	const never, silent = pipelinespec.NoLimit, 0
 	for _, c := range []struct {
-		name  string
-		says  time.Duration
-		old   *catalog.Pipeline
-		same  bool // its file has not changed
-		state *catalog.State
-		want  time.Duration
+		name string
+		says time.Duration
+		old  *catalog.Pipeline
+		same bool // its file has not changed
+		want time.Duration
 	}{
-		{"the first of a catalog", silent, nil, false, empty, 10 * time.Second},
-		{"a new one", silent, nil, false, raised, 10 * time.Second},
-		{"a new one beside those of an older version", silent, nil, false, used, 0},
-		{"one that asks for it there", 3 * time.Second, nil, false, used, 3 * time.Second},
-		{"one that never sleeps", never, nil, false, raised, 0},
-		{"a stored one, applied again", silent, stored(0), true, raised, 0},
-		{"a stored one that sleeps, applied again", silent, stored(10_000), true, raised, 10 * time.Second},
-		{"a stored one with another file", silent, stored(0), false, raised, 10 * time.Second},
-		{"a stored one that slept and shall not", never, stored(10_000), false, raised, 0},
+		{"a new one", silent, nil, false, 10 * time.Second},
+		{"one that asks for it", 3 * time.Second, nil, false, 3 * time.Second},
+		{"one that never sleeps", never, nil, false, 0},
+		{"a stored one, applied again", silent, stored(0), true, 0},
+		{"a stored one that sleeps, applied again", silent, stored(10_000), true, 10 * time.Second},
+		{"a stored one with another file", silent, stored(0), false, 10 * time.Second},
+		{"a stored one that slept and shall not", never, stored(10_000), false, 0},
 	} {
 		p := &definition{compiled: &pipelinespec.Pipeline{SleepAfter: c.says}, baseline: baseline{old: c.old}}
 		if c.same {
 			p.spec = spec
 		}
-		if got := p.sleepsAfter(c.state); got != c.want {
+		if got := p.sleepsAfter(); got != c.want {
 			t.Errorf("%s sleeps after %s, want %s", c.name, got, c.want)
 		}
 	}

@@ -57,9 +57,6 @@ func (s *Service) request(ctx context.Context, p *catalog.Pipeline, g *jobgraph.
 	if table == "" || lost {
 		c.Targets = []catalog.ResyncTarget{{}}
 	}
-	if err := s.base.Options.Node.Raise(ctx, catalog.LevelResync); err != nil {
-		return nil, err
-	}
 	result, err := s.base.Options.Node.Propose(ctx, c)
 	if err != nil {
 		return nil, err

@@ -2,13 +2,11 @@ package udf
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 // openEndpoints returns clients for the endpoints that the function declares. The given number of tasks share their limits.
@@ -25,11 +23,6 @@ func (s *setup) openEndpoints(tasks int) (*async.Endpoints, error) {
 		}
 	}
 	return clients, nil
-}
-
-// UsesAccessOptions reports whether an endpoint has options that older workers would ignore.
-func (c *Config) UsesAccessOptions() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(c.Endpoints)), endpoint.Config.UsesAccessOptions)
 }
 
 // waitsForCheckpoint reports whether one of the requests requires an idempotency key that cannot change.

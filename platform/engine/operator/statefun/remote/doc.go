@@ -62,26 +62,9 @@ func (c *Config) places() []Place {
 	return []Place{{Endpoint: c.Endpoint, Module: c.Module, MaxBatch: c.MaxBatch, MaxInFlight: c.MaxInFlight, WaitForCheckpoint: c.WaitForCheckpoint}}
 }
 
-// UsesNamedEndpoint reports whether a function is called through a named endpoint of the pipeline.
-func (c *Config) UsesNamedEndpoint() bool {
-	return slices.ContainsFunc(c.places(), func(p Place) bool { return p.Endpoint.Named != nil })
-}
-
-// UsesGRPC reports whether any functions are called over gRPC.
-func (c *Config) UsesGRPC() bool {
-	return slices.ContainsFunc(c.places(), func(p Place) bool { return p.Endpoint.GRPC })
-}
-
 // WaitsForCheckpoints reports whether any requests wait for checkpoints.
 func (c *Config) WaitsForCheckpoints() bool {
 	return slices.ContainsFunc(c.places(), func(p Place) bool { return p.WaitForCheckpoint })
-}
-
-// UsesAccessOptions reports whether an endpoint has options that older workers would ignore.
-func (c *Config) UsesAccessOptions() bool {
-	return slices.ContainsFunc(c.places(), func(p Place) bool {
-		return p.Module.UsesAccessOptions() || p.Endpoint.Named != nil && p.Endpoint.Named.Config.UsesAccessOptions()
-	})
 }
 
 // Limits of remote functions.

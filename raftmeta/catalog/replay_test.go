@@ -2,15 +2,12 @@ package catalog
 
 import "testing"
 
-func TestDotsInTopicNamesRequireLevel47(t *testing.T) {
+func TestDotsInTopicNamesRequireFormat47(t *testing.T) {
 	for name, from := range map[string]int{"a": 0, "a.b": 47, "a.b.-built-1": 47, ".a": -1, "a.": -1, "a..b": -1, "..": -1, "a.b/c": -1, "": -1} {
 		for _, level := range []int{0, 46, 47} {
-			if err := checkTopicName(name, level); (err == nil) != (from >= 0 && level >= from) {
+			if err := (Settings{Level: level}).checkTopicName(name); (err == nil) != (from >= 0 && level >= from) {
 				t.Errorf("%q at level %d: got %v", name, level, err)
 			}
-		}
-		if got := Needs(&CreateTopic{Name: name}); from >= 0 && got != from {
-			t.Errorf("%q requires level %d, want %d", name, got, from)
 		}
 	}
 }
