@@ -38,6 +38,9 @@ func natsGrant(view *catalog.State, token string, now time.Time) *embednats.Gran
 	g.Namespace = p.Namespace
 	g.Inbox = "_INBOX." + p.ID + "." // other inboxes receive the records of all namespaces
 	g.Publish, g.Subscribe = nil, []string{g.Inbox + ">"}
+	if p.Role == catalog.RoleRead {
+		g.ConsumerOwner = p.ID
+	}
 	writes := p.Role == catalog.RoleDeploy || p.Role == catalog.RoleAdmin
 	for t := range view.Topics(p.Namespace) {
 		if t.System != "" {
@@ -54,7 +57,7 @@ func natsGrant(view *catalog.State, token string, now time.Time) *embednats.Gran
 	return g
 }
 
-// consumerSubjects returns the requests that read a topic. Consumers cannot be listed, which hides those of pipelines.
+// consumerSubjects returns the requests that read a topic.
 func consumerSubjects(t jetstream.Topic) (subjects []string) {
 	for _, shard := range t.Shards() {
 		for _, call := range []string{"STREAM.INFO.", "STREAM.MSG.GET.", "CONSUMER.CREATE."} {

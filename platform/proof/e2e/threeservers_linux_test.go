@@ -116,6 +116,13 @@ func (p tokenPort) checkRoles() {
 	if p.check(m.DoubleAck(within(p.T, patience))); string(m.Data()) != "hello" {
 		p.Errorf("read %q", m.Data())
 	}
+	other, _ := p.login("--role read --namespace shop")
+	if _, err := other.CreateOrUpdateConsumer(within(p.T, patience), "WEIR_shop+orders", jetstream.ConsumerConfig{Durable: "mine"}); !errors.Is(err, jetstream.ErrConsumerExists) {
+		p.Errorf("replacing the consumer of another token: got %v", err)
+	}
+	if err := other.DeleteConsumer(within(p.T, patience), "WEIR_shop+orders", "mine"); !errors.Is(err, jetstream.ErrConsumerNotFound) {
+		p.Errorf("deleting the consumer of another token: got %v", err)
+	}
 
 	p.weir("token revoke " + id)
 	p.eventually(func(context.Context) error {

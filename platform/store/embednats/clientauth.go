@@ -21,6 +21,8 @@ type Grant struct {
 	Expires            time.Time
 	// Inbox is the prefix of all subjects to which the holder can have responses and records sent. Empty allows any.
 	Inbox string
+	// ConsumerOwner, if set, restricts a holder with an Inbox to the consumers that have this owner.
+	ConsumerOwner string
 }
 
 // Authorizer returns the grant for a token, or nil if the token is not valid.
@@ -87,7 +89,7 @@ func (a *tokenAuth) Check(c server.ClientAuthentication) bool {
 	user.ConnectionDeadline = grant.Expires
 	c.RegisterUser(user)
 	select {
-	case relay.granted <- grant.Inbox:
+	case relay.granted <- grant:
 	default: // the client has repeated its CONNECT
 	}
 	if a.clients[id] = (&tokenClient{c, token, grant}); len(a.clients) > a.pruneAt {

@@ -2,6 +2,7 @@ package embednats
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 )
@@ -10,8 +11,9 @@ import (
 // The grant depends on the first line, so the rest waits until the server has authenticated the client.
 type clientInput struct {
 	server io.Writer
-	// granted receives the inbox of the client's grant. It is nil afterward.
-	granted     <-chan string
+	// granted receives the client's grant. It is nil afterward.
+	granted     <-chan *Grant
+	consumers   consumerDirectory
 	ended       <-chan struct{}
 	confinement *confinement // nil for a client with all permissions
 }
@@ -23,9 +25,9 @@ func (in *clientInput) Write(chunk []byte) (int, error) {
 			return 0, err
 		}
 		select {
-		case inbox := <-in.granted:
-			if in.granted, chunk = nil, chunk[end:]; inbox != "" {
-				in.confinement = newConfinement(inbox)
+		case grant := <-in.granted:
+			if in.granted, chunk = nil, chunk[end:]; grant.Inbox != "" {
+				in.confinement = newConfinement(grant, in.consumers)
 			}
 		case <-in.ended:
 			return 0, context.Canceled
@@ -34,11 +36,10 @@ func (in *clientInput) Write(chunk []byte) (int, error) {
 	if len(chunk) == 0 {
 		return size, nil
 	}
+	var rejection error
 	if in.confinement != nil {
-		if err := in.confinement.check(chunk); err != nil {
-			return 0, err
-		}
+		chunk, rejection = in.confinement.filter(chunk)
 	}
 	_, err := in.server.Write(chunk)
-	return size, err
+	return size, cmp.Or(rejection, err)
 }

@@ -42,20 +42,22 @@ var confinedInputs = map[string]bool{
 	"HPUB $JS.API.CONSUMER.CREATE.S 2 36\r\n{}" + `{"config":{"deliver_subject":"o"}}` + "\r\n": false,
 }
 
-func checkInChunks(input string, size int) error {
-	c := newConfinement(ownInbox)
+func filterInChunks(input string, size int) (output string, _ error) {
+	c := newConfinement(&Grant{Inbox: ownInbox}, consumerDirectory{})
 	for chunk := range slices.Chunk([]byte(input), size) {
-		if err := c.check(chunk); err != nil {
-			return err
+		passed, err := c.filter(chunk)
+		if output += string(passed); err != nil {
+			return output, err
 		}
 	}
-	return nil
+	return output, nil
 }
 
 func TestConfinementKeepsResponsesInTheInbox(t *testing.T) {
 	for input, permitted := range confinedInputs {
 		for _, size := range []int{1, 7, len(input)} {
-			if err := checkInChunks(input, size); (err == nil) != permitted || err != nil && !errors.Is(err, errNotPermitted) {
+			output, err := filterInChunks(input, size)
+			if permitted != (output == input) || (err == nil) != permitted || err != nil && !errors.Is(err, errNotPermitted) {
 				t.Errorf("%.100q in chunks of %d: %v", input, size, err)
 			}
 		}
@@ -67,8 +69,9 @@ func FuzzConfinement(f *testing.F) {
 		f.Add(input, uint8(3))
 	}
 	f.Fuzz(func(t *testing.T, input string, size uint8) {
-		if whole, parts := checkInChunks(input, len(input)+1), checkInChunks(input, int(size)+1); (whole == nil) != (parts == nil) {
-			t.Errorf("the result depends on the chunks: %v, %v", whole, parts)
+		whole, wholeErr := filterInChunks(input, len(input)+1)
+		if parts, err := filterInChunks(input, int(size)+1); whole != parts || (wholeErr == nil) != (err == nil) {
+			t.Errorf("the result depends on the chunks: %q, %v; %q, %v", whole, wholeErr, parts, err)
 		}
 	})
 }

@@ -210,6 +210,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 }
 
 func (s *Server) openPort(address string) error {
+	s.port.consumers = consumerDirectory{conn: s.disk, quotaLocks: new(sync.Map)}
 	switch {
 	case address == "":
 		return nil

@@ -42,6 +42,7 @@ type clientPort struct {
 	tokens     bool
 	isOwner    func(net.Conn) bool // can be nil
 	syncer     *syncer             // nil if acknowledgements are not held
+	consumers  consumerDirectory
 	memory     *memory.Account
 	log        *slog.Logger
 	maxClients int
@@ -102,7 +103,7 @@ func (p *clientPort) serve(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	r := &relay{port: p, socket: conn, wake: make(chan struct{}, 1)}
 	if p.tokens && (p.isOwner == nil || !p.isOwner(conn)) {
-		r.granted = make(chan string, 1)
+		r.granted = make(chan *Grant, 1)
 	}
 	ctx, r.end = context.WithCancelCause(ctx)
 	defer r.end(nil)

@@ -261,3 +261,23 @@ func TestNeitherANamespaceNorAnonymousClientsTakeAllConnections(t *testing.T) {
 		}
 	}
 }
+
+func TestTheMessageOfAClientThatClosesImmediatelyIsDelivered(t *testing.T) {
+	const clients = 300
+	s := start(t, Options{Listen: "127.0.0.1:0", RequireTokens: true, IsOwner: func(net.Conn) bool { return true }})
+	nc := connect(t, s)
+	sub := succeed(nc.SubscribeSync("last"))
+	nc.FlushTimeout(time.Minute)
+	for i := range clients {
+		conn := succeed(net.Dial("tcp", s.port.listener.Addr().String()))
+		bufio.NewReader(conn).ReadString('\n')
+		// In verbose mode, the server writes to the closed connection before it has read everything.
+		fmt.Fprintf(conn, "CONNECT {\"verbose\":%v}\r\n%sPUB last 0\r\n\r\n", i%2 == 0, strings.Repeat("PUB other 0\r\n\r\n", i))
+		conn.Close()
+	}
+	for i := range clients {
+		if _, err := sub.NextMsg(time.Minute); err != nil {
+			t.Fatalf("%d of %d messages have arrived: %v", i, clients, err)
+		}
+	}
+}

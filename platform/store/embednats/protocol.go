@@ -28,6 +28,8 @@ type scanner struct {
 	response func(payload []byte)
 	// selects, if set, receives every control line, and reports whether response receives the payload instead.
 	selects func(line []byte) bool
+	// skipped, if set, receives the parts of all other payloads, with their line ends.
+	skipped func(part []byte)
 
 	partial []byte // the start of a control line, or of an inspected payload
 	size    int    // of the current payload, including the line end
@@ -76,6 +78,9 @@ func (s *scanner) join(last []byte) []byte {
 func (s *scanner) payload(part []byte) {
 	switch s.left -= len(part); {
 	case !s.inspect:
+		if s.skipped != nil {
+			s.skipped(part)
+		}
 	case s.left > 0:
 		s.partial = append(s.partial, part...)
 	default:

@@ -13,6 +13,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -42,8 +43,8 @@ type relay struct {
 	port   *clientPort
 	socket net.Conn
 	end    context.CancelCauseFunc
-	// granted receives the inbox of the client's grant. It is nil if the client requires no token.
-	granted chan string
+	// granted receives the client's grant. It is nil if the client requires no token.
+	granted chan *Grant
 
 	// The port's lock guards these fields.
 	id         uint64
@@ -74,22 +75,38 @@ func (r *relay) run(ctx context.Context) error {
 	client, err := r.handshake(ctx, server)
 	if err == nil {
 		copies.Go(func() { r.receive(server) })
+		uploaded := make(chan struct{})
 		copies.Go(func() {
-			err := r.upload(&clientInput{server: server, granted: r.granted, ended: ctx.Done()}, client)
-			if errors.Is(err, errNotPermitted) {
-				r.mu.Lock()
-				r.notice = fmt.Appendf(nil, "-ERR '%s'\r\n", err)
-				r.mu.Unlock()
-				_ = server.Close()
-			} else if err != nil {
-				r.end(err)
-			}
+			defer close(uploaded)
+			r.endUpload(server, r.upload(&clientInput{server: server, granted: r.granted, ended: ctx.Done(), consumers: r.port.consumers}, client))
 		})
-		err = r.deliver(ctx, client)
+		if err = r.deliver(ctx, client); errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) {
+			select { // the client has left, but its last messages can still be in the socket's buffer
+			case <-uploaded:
+			case <-ctx.Done():
+			}
+		}
 	}
 	r.end(err)
 	copies.Wait()
 	return context.Cause(ctx)
+}
+
+// endUpload ends the connection with the result of upload.
+func (r *relay) endUpload(server net.Conn, err error) {
+	if err == nil {
+		return
+	}
+	// The pipe has no buffer, so this returns when the server has processed the earlier input and reads again.
+	_, _ = server.Write(nil)
+	if !errors.Is(err, errNotPermitted) {
+		r.end(err)
+		return
+	}
+	r.mu.Lock()
+	r.notice = fmt.Appendf(nil, "-ERR '%s'\r\n", err)
+	r.mu.Unlock()
+	_ = server.Close()
 }
 
 // handshake passes the client's address to the server, and the server's greeting to the client. It then starts TLS.
