@@ -3,8 +3,6 @@ version: '3'
 # Run `go tool task` to list the tasks.
 
 vars:
-  VERSION:
-    sh: git describe --tags --always --dirty 2>/dev/null || echo dev
   GO_PACKAGES: ./...
   POISONED_PACKAGES: ./platform/record/batch/... ./platform/engine/operator/... ./platform/engine/runtime/... ./platform/access/local/...
   # The task test:race:long has the packages that take minutes to compile and test with the race detector.
@@ -36,7 +34,7 @@ tasks:
     desc: Build bin/weir
     run: once
     cmds:
-      - go build -tags grpcnotrace -ldflags "-s -w -X main.version={{.VERSION}}" -o bin/weir ./platform/cmd/weir
+      - go build -tags grpcnotrace -ldflags "-s -w" -o bin/weir ./platform/cmd/weir
 
   demo:
     desc: Start a temporary server with a SQL pipeline and the fraud example

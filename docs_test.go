@@ -82,6 +82,20 @@ func TestNoPageNamesAMachine(t *testing.T) {
 	})
 }
 
+// formatHistory matches what only the changelog and the page on upgrading may mention.
+var formatHistory = regexp.MustCompile(`(?i)a1daa13|de01b09|9edf33c|aec6476|catalog\s+(level|format)|\bABI\s+(version\s+)?\d`)
+
+func TestTheManualMentionsNoCommitOrFormatVersion(t *testing.T) {
+	exempt := regexp.MustCompile(`^docs/(adr/|internals/|operate/(upgrades|plan-versions)\.md)`)
+	eachPage(t, func(page, text string) {
+		page = filepath.ToSlash(page)
+		forUsers := page == "README.md" || strings.HasPrefix(page, "examples/") || strings.HasPrefix(page, "docs/") && !exempt.MatchString(page)
+		if word := formatHistory.FindString(text); forUsers && word != "" {
+			t.Errorf("%s mentions %q; describe today's product, and move the history to the changelog", page, word)
+		}
+	})
+}
+
 func TestEveryMetricIsExplained(t *testing.T) {
 	source, operations := read(t, "platform/base/metrics/names.go"), read(t, "docs/reference/metrics.md")
 	names := map[string]bool{}

@@ -1,12 +1,17 @@
 package program
 
 import (
+	"cmp"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/base/lazyregexp"
 )
+
+// release is the version that this source tree is or becomes. It is the first one in CHANGELOG.md.
+const release = "v0.5.0"
 
 // Build returns the version of the program.
 func (p Program) Build() cli.Build {
@@ -23,15 +28,12 @@ var commitInVersion = lazyregexp.New(`[-.]\d{14}-([0-9a-f]{12})(?:\+.*)?$`)
 
 func describe(told cli.Build, info *debug.BuildInfo) cli.Build {
 	b := cli.Build{Version: told.Version, Revision: "unknown", Go: runtime.Version()}
-	if b.Version == "" {
-		b.Version = info.Main.Version
-	}
-	if b.Version == "" || b.Version == "(devel)" {
-		b.Version = "dev"
-	}
 	if m := commitInVersion.FindStringSubmatch(info.Main.Version); m != nil {
 		b.Revision = m[1]
+	} else if strings.HasPrefix(info.Main.Version, "v") { // a tag
+		b.Version = cmp.Or(b.Version, info.Main.Version)
 	}
+	b.Version = cmp.Or(b.Version, release)
 	changed := ""
 	for _, s := range info.Settings {
 		switch {

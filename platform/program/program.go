@@ -21,7 +21,7 @@ func init() { connectors.Include(heavy.Connectors) }
 
 // Program describes a build of weir. The zero value is the standard build.
 type Program struct {
-	// Version and Revision default to the values that the go command recorded.
+	// Version and Revision default to the tag and the commit that the go command recorded, or to Weir's version.
 	Version, Revision string
 	// Connectors are added to the built-in connectors.
 	Connectors []connector.Connector

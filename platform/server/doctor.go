@@ -25,7 +25,6 @@ func (s *process) checks() []rpc.Check {
 		s.checkPeers(),
 		s.checkProcesses(),
 		rpc.CheckNamespaces(s.node.View, s.gated),
-		rpc.CheckReadTokens(s.node.View, s.gated),
 		rpc.CheckTokens(s.node.View, s.options.Clock),
 		rpc.CheckClock(s.node, s.options.Clock),
 		rpc.CheckRaft(s.node),

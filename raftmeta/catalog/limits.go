@@ -28,13 +28,10 @@ const (
 	RequestsDenied  = "deny"
 )
 
-// ReadTokenRequests reports whether a query with a read token may call models and endpoints. By default, only upgraded
-// clusters allow that.
+// ReadTokenRequests reports whether a query with a read token may call models and endpoints.
 func (s *State) ReadTokenRequests(namespace string) bool {
-	if n, ok := s.Namespace(namespace); ok && n.Limits.ReadTokenRequests != "" {
-		return n.Limits.ReadTokenRequests == RequestsAllowed
-	}
-	return s.Settings.Upgraded()
+	n, ok := s.Namespace(namespace)
+	return ok && n.Limits.ReadTokenRequests == RequestsAllowed
 }
 
 // GuestLimits bound the guests of a namespace in each worker process, which alone knows what they use.
@@ -77,8 +74,7 @@ type LimitChange struct {
 	ReadTokenRequests *string `json:"read_token_requests,omitempty"`
 }
 
-// SetMemory names the memory limits that differ between now and to. Older processes do not know these limits, so
-// unchanged ones are left out.
+// SetMemory names the memory limits that differ between now and to.
 func (c *LimitChange) SetMemory(now, to MemoryLimits) {
 	differing := func(now, to int64) *int64 {
 		if now == to {

@@ -50,17 +50,11 @@ func TestTheTopicQuotaCoversTheSizeLimits(t *testing.T) {
 	}
 }
 
-func TestOnlyUpgradedClustersAllowRequestsOfReadTokensByDefault(t *testing.T) {
-	for level, want := range map[int]bool{0: true, Format: false} {
-		s := New()
-		if s.Settings.CreatedLevel = level; s.ReadTokenRequests(DefaultNamespace) != want {
-			t.Errorf("created at level %d: expected %v", level, want)
-		}
-		for _, value := range []string{RequestsAllowed, RequestsDenied} {
-			next, _, err := s.Apply(&SetLimits{Namespace: DefaultNamespace, Limits: LimitChange{ReadTokenRequests: &value}})
-			if err != nil || next.ReadTokenRequests(DefaultNamespace) != (value == RequestsAllowed) {
-				t.Errorf("created at level %d: %s has no effect: %v", level, value, err)
-			}
+func TestReadTokensSendRequestsOnlyIfTheNamespaceAllowsThem(t *testing.T) {
+	for _, value := range []string{"", RequestsAllowed, RequestsDenied} {
+		s, _, err := New().Apply(&SetLimits{Namespace: DefaultNamespace, Limits: LimitChange{ReadTokenRequests: &value}})
+		if err != nil || s.ReadTokenRequests(DefaultNamespace) != (value == RequestsAllowed) {
+			t.Errorf("the limit %q has the wrong effect: %v", value, err)
 		}
 	}
 }

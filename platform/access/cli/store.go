@@ -22,9 +22,7 @@ func (a *app) storeClaim() *cobra.Command {
 	var r weirv1.ClaimStoreRequest
 	cmd := &cobra.Command{
 		Use: "claim", Short: "Claim the object store, or take it over from another cluster",
-		Long: `Claim the object store and the NATS streams of this cluster's topics. The command
-raises the catalog level to 33, after which you cannot downgrade to a version that
-does not support that level.
+		Long: `Claim the object store and the NATS streams of this cluster's topics.
 
 Use --takeover only if the cluster that owns the store is permanently gone, for
 example after you have restored a backup or an old data directory. If that cluster is

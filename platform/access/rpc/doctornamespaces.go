@@ -34,18 +34,3 @@ func CheckNamespaces(view func() *catalog.State, authenticated bool) Check {
 		return found, nil
 	}}
 }
-
-// CheckReadTokens recommends the limit on requests that an upgraded cluster does not apply by default.
-func CheckReadTokens(view func() *catalog.State, authenticated bool) Check {
-	return Check{Name: "read tokens", Do: func(context.Context) ([]Finding, error) {
-		state := view()
-		var found []Finding
-		for n := range state.Namespaces() {
-			if authenticated && n.Limits.ReadTokenRequests == "" && state.ReadTokenRequests(n.Name) && len(found) < maxFindingsShown {
-				found = append(found, Finding{Warning, fmt.Sprintf("in namespace %s, a read token can make the server send requests to models and endpoints", n.Name),
-					fmt.Sprintf("run weir namespace limit %s --read-token-requests deny, or use allow to keep this behavior", n.Name)})
-			}
-		}
-		return found, nil
-	}}
-}

@@ -114,8 +114,8 @@ func (h *systemHandler) setNamespaceLimits(ctx context.Context, r *weirv1.SetNam
 		c.Limits = catalog.LimitChange{Slots: as[int](l.Slots), Pipelines: as[int](l.Pipelines), Modules: as[int](l.Modules), ModuleBytes: as[int64](l.ModuleBytes),
 			GuestShare: as[int](l.CpuMillicores), GuestMemory: as[int64](l.GuestMemory)}
 		h.limitMemory(c, l)
-		h.limitTopicsAndRequests(c, l)
-		if err := h.limitReach(c, l); err != nil {
+		c.Limits.TopicBytes, c.Limits.ReadTokenRequests = as[int64](l.TopicBytes), l.ReadTokenRequests
+		if err := limitReach(c, l); err != nil {
 			return nil, err
 		}
 	}
@@ -139,32 +139,9 @@ func (h *systemHandler) limitMemory(c *catalog.SetLimits, l *weirv1.NamespaceLim
 	c.Limits.SetMemory(now, catalog.MemoryLimits{Total: or(l.TotalMemory, now.Total), Pipeline: or(l.PipelineMemory, now.Pipeline), Query: or(l.QueryMemory, now.Query)})
 }
 
-// limitTopicsAndRequests adds these limits only if they change, because setting them raises the catalog level.
-func (h *systemHandler) limitTopicsAndRequests(c *catalog.SetLimits, l *weirv1.NamespaceLimits) {
-	n, ok := h.deps.Node.View().Namespace(c.Namespace)
-	if !ok {
-		return
-	}
-	if int64(l.GetTopicBytes()) != n.Limits.TopicBytes {
-		c.Limits.TopicBytes = as[int64](l.TopicBytes)
-	}
-	if l.GetReadTokenRequests() != n.Limits.ReadTokenRequests {
-		c.Limits.ReadTokenRequests = l.ReadTokenRequests
-	}
-}
-
-// limitReach adds what connectors may reach, if that changes: older processes do not know of it.
-func (h *systemHandler) limitReach(c *catalog.SetLimits, l *weirv1.NamespaceLimits) error {
-	var now catalog.Limits
-	if n, ok := h.deps.Node.View().Namespace(c.Namespace); ok {
-		now = n.Limits
-	}
-	if l.Hosts != nil && l.GetHosts() != now.Hosts {
-		c.Limits.Hosts = l.Hosts
-	}
-	if l.Directories != nil && l.GetDirectories() != now.Folders {
-		c.Limits.Folders = l.Directories
-	}
+// limitReach adds what connectors may reach.
+func limitReach(c *catalog.SetLimits, l *weirv1.NamespaceLimits) error {
+	c.Limits.Hosts, c.Limits.Folders = l.Hosts, l.Directories
 	if _, err := allowlist.Parse(c.Namespace, l.GetHosts(), l.GetDirectories()); err != nil {
 		return fmt.Errorf("cannot set limits for namespace %s: %w: %w", c.Namespace, err, catalog.ErrInvalid)
 	}

@@ -14,7 +14,7 @@ import (
 // source describes the source code of a release.
 type source struct {
 	// version comes from the commit's tag, such as 1.2.3 or 1.3.0-rc.1. Later commits add their distance from the tag:
-	// 1.2.3+14.0123456789. Without a tag, the base version is 0.0.0.
+	// 1.2.3+14.0123456789. Without a tag, the base version is the newest one in the changelog.
 	version string
 	commit  string
 	when    time.Time // the commit time, used for every file
@@ -46,10 +46,10 @@ func sourceOf(ctx context.Context, root string) (s source, err error) {
 	s.changed = status != ""
 	tag, err := git(ctx, root, "describe", "--tags", "--abbrev=0", "--match=v[0-9]*")
 	after := []string{"rev-list", "--count", "HEAD"}
-	if err != nil {
-		tag = "v0.0.0" // only git's message distinguishes this from other failures, which the next call reports
-	} else {
+	if err == nil { // only git's message distinguishes a missing tag from other failures, which the next call reports
 		after = append(after, "^"+tag)
+	} else if tag, err = newestVersion(root); err != nil {
+		return s, err
 	}
 	if !versionTag.MatchString(tag) {
 		return s, fmt.Errorf("tag %s is not a valid version; expected a form such as v1.2.3 or v1.2.3-rc.1", tag)

@@ -1,5 +1,5 @@
 // Command release builds Weir's release files: archives, Debian and RPM packages, container images,
-// upgrade notes, an SBOM and checksums. It requires only Go and git, and its output is
+// the changelog, an SBOM and checksums. It requires only Go and git, and its output is
 // reproducible.
 package main
 

@@ -47,7 +47,7 @@ func newRepository(t *testing.T) *repository {
 	} {
 		r.write(name, text)
 	}
-	r.write("docs/operate/upgrade-notes.md", "# Upgrade notes\n")
+	r.write("CHANGELOG.md", "## 0.5\n")
 	if err := os.CopyFS(filepath.Join(r.root, "platform/packaging/linux"), os.DirFS("../linux")); err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +95,7 @@ func (r *repository) source() source {
 	return s
 }
 
-func TestVersionComesFromTheHistoryAndChangesFromTheUpgradeNotes(t *testing.T) {
+func TestVersionComesFromTheHistoryAndChangesFromTheChangelog(t *testing.T) {
 	r := newRepository(t)
 	is := func(want string) {
 		t.Helper()
@@ -104,7 +104,7 @@ func TestVersionComesFromTheHistoryAndChangesFromTheUpgradeNotes(t *testing.T) {
 		}
 	}
 	first := r.commit("server: it starts")
-	is("0.0.0+1." + first[:10])
+	is("0.5.0+1." + first[:10])
 	r.git("tag", "v1.0.0")
 	r.git("tag", "nightly")
 	is("1.0.0")
@@ -123,7 +123,7 @@ func TestVersionComesFromTheHistoryAndChangesFromTheUpgradeNotes(t *testing.T) {
 	if err := writeChanges(&text, r.root, "commit"); err != nil {
 		t.Fatal(err)
 	}
-	if want := "# Upgrade notes\n"; text.String() != want {
+	if want := "## 0.5\n"; text.String() != want {
 		t.Errorf("changes:\n%s\nwant:\n%s", text.String(), want)
 	}
 
