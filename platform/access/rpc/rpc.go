@@ -98,7 +98,7 @@ func New(d Deps) http.Handler {
 		d.Ready = d.leaderKnown
 	}
 	d.Gate.writeTo(d.Audit)
-	small := []connect.HandlerOption{connect.WithReadMaxBytes(MaxRequestBytes), connect.WithCompressMinBytes(minCompressedBytes), connect.WithInterceptors(refusals{d.Closing}, admitted{}, audited{d.Audit}, scoped{d.Gate}), connect.WithRecover(recovered)}
+	small := []connect.HandlerOption{connect.WithReadMaxBytes(MaxRequestBytes), connect.WithCompressMinBytes(minCompressedBytes), connect.WithInterceptors(refusals{d.Closing}, admitted{}, audited{d.Audit}, scoped{d.Gate}, &credentialFilter{pipelines: d.Pipelines}), connect.WithRecover(recovered)}
 	large := append([]connect.HandlerOption{}, small...)
 	large[0] = connect.WithReadMaxBytes(MaxModuleBytes + moduleSlack)
 	mux := cmp.Or(d.Router, &Router{})

@@ -1,0 +1,78 @@
+package server
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+func TestAReadTokenCannotSeeAStoredCredential(t *testing.T) {
+	t.Parallel()
+	s, api, ctx := launchForTest(t, Options{Auth: auth.ModeOn}), newCaller(t, new(net.Dialer)), t.Context()
+	first, _ := os.ReadFile(filepath.Join(s.options.DataDir, firstTokenFile))
+	admin := []string{"Authorization", auth.Bearer(strings.TrimSpace(string(first)))}
+	reader := []string{"Authorization", auth.Bearer(api.createToken(s, `{"role":"read"}`, admin...))}
+	const (
+		script = "SET 'pipeline.name' = 'NAME'; CREATE TABLE s (a INT) WITH ('connector' = 'datagen');\n" +
+			"CREATE TABLE h (a INT) WITH ('connector' = 'http', 'url' = 'http://localhost/', 'headers.KEY' = VALUE); INSERT INTO h SELECT a FROM s;"
+		file = "pipeline: NAME\nsources: {in: {connector: datagen, columns: \"a:int32\"}}\n" +
+			"sinks: {out: {input: in, connector: http, options: {url: \"http://localhost/\", headers.KEY: VALUE}}}\n"
+	)
+	for i, c := range []struct {
+		text, value string
+		shown       bool // the rest of the file
+	}{
+		{script, "'hunter2'", true},
+		{script, `'hunter2''s "<&>" ` + strings.Repeat("x", 300) + "'", true},
+		{file, "hunter2", true},
+		{file, `"hunter2\x21"`, false},
+	} {
+		name := fmt.Sprint("p", i)
+		text := func(key, value string) string {
+			return strings.NewReplacer("NAME", name, "KEY", key, "VALUE", value).Replace(c.text)
+		}
+		if _, err := s.pipelines.Deploy.Apply(ctx, &weirv1.ApplyPipelineRequest{File: text("X-Team", c.value), Stopped: true}); err != nil {
+			t.Fatal(err)
+		}
+		// Apply rejects the credential, so the text is replaced in the catalog. The graph already has the value.
+		stored := text("Authorization", c.value)
+		p, _ := s.node.View().PipelineNamed("default", name)
+		revision := p.Current
+		revision.Spec = jobgraph.DigestOf([]byte(stored))
+		_, err := s.blobs.Put(ctx, objects.File(revision.Spec), strings.NewReader(stored))
+		if err == nil {
+			_, err = s.node.Propose(ctx, &catalog.ApplyPipeline{At: 1, Namespace: "default", Name: name, Revision: revision})
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		savepoint, err := s.savepoints.Create(ctx, &weirv1.CreateSavepointRequest{Pipeline: name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range [][2]string{
+			{"PipelineService/GetPipeline", fmt.Sprintf(`{"name":%q}`, name)},
+			{"PipelineService/ListRevisions", fmt.Sprintf(`{"name":%q}`, name)},
+			{"PipelineService/ListRevisions", fmt.Sprintf(`{"name":%q,"revision":1}`, name)},
+			{"PipelineService/DiffPipeline", fmt.Sprintf(`{"file":%q}`, text("X-Team", "'billing'"))},
+			{"SavepointService/GetSavepoint", fmt.Sprintf(`{"id":%q}`, savepoint.GetSavepoint().GetId())},
+		} {
+			if _, body := api.send(s, "POST /weir.v1."+r[0], r[1], admin...); !strings.Contains(body, "hunter2") {
+				t.Errorf("%s of %s for an administrator: %s", r[0], name, body)
+			}
+			status, body := api.send(s, "POST /weir.v1."+r[0], r[1], reader...)
+			if status != 200 || strings.Contains(body, "hunter2") || strings.Contains(r[0], "/Get") && strings.Contains(body, `"file"`) != c.shown {
+				t.Errorf("%s of %s for a reader: %d %s", r[0], name, status, body)
+			}
+		}
+	}
+}
