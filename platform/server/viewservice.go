@@ -14,7 +14,7 @@ import (
 
 func (s *process) newViews() *views.Service {
 	o := views.Options{
-		Node: s.node, Blobs: s.blobs, Conn: s.conn, List: s.pipelines.Views, Uses: s.pipelines.UsesOf, Graph: s.pipelines.Graph, Hurry: s.hurry,
+		Node: s.node, Blobs: s.blobs, Memory: s.memory, Conn: s.conn, List: s.pipelines.Views, Uses: s.pipelines.UsesOf, Graph: s.pipelines.Graph, Hurry: s.hurry,
 		Incomplete: s.pipelines.Completeness.View, ManifestName: controller.ManifestName, Clock: s.options.Clock, LocalReads: s.options.LocalReads,
 	}
 	o.Feeding = func(uid string) { s.controller.Tell(scheduler.ViewsChanged{UID: uid}) }

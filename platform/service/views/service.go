@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -34,8 +35,9 @@ const (
 	MaxLookupBytes = 16 << 20
 	// MaxSubscribers is the maximum number of subscriptions per process.
 	MaxSubscribers = 10_000
-	// cacheBytes bounds the cached blocks of all views.
+	// cacheBytes bounds the cached blocks of all views, as does one part in cacheShare of the memory budget.
 	cacheBytes = 128 << 20
+	cacheShare = 8
 	// maxAttempts is how often a read starts if its checkpoint is garbage-collected meanwhile.
 	maxAttempts = 5
 )
@@ -44,6 +46,8 @@ const (
 type Options struct {
 	Node  *raftmeta.Node
 	Blobs blob.Store
+	// Memory is the account of the cache. It can be nil.
+	Memory *memory.Account
 	// List lists the views of a namespace. It can return some of them together with an error.
 	List func(ctx context.Context, namespace string) ([]pipelines.View, error)
 	// Uses returns the views that a pipeline has and reads.
@@ -96,7 +100,8 @@ func New(o Options) *Service {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
-	s := &Service{options: o, cache: snapshot.NewCache(cacheBytes), handles: map[name]*handle{}, feeds: map[name]*feed{}, sessions: map[string]int{}}
+	cache := snapshot.NewReservedCache(int(min(cacheBytes, o.Memory.Capacity()/cacheShare)), o.Memory)
+	s := &Service{options: o, cache: cache, handles: map[name]*handle{}, feeds: map[name]*feed{}, sessions: map[string]int{}}
 	s.files = &openFiles{Store: o.Blobs, files: map[string]*openFile{}}
 	s.ctx, s.cancel = context.WithCancelCause(context.Background())
 	s.tracker = newTracker(s)

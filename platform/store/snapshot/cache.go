@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/state"
 )
 
@@ -18,6 +19,8 @@ type Cache struct {
 	limit, lent        int        // the bytes that items can take, and those of HashFilters
 	directories, pages list.List  // of *cacheItem
 	bytes, pageBytes   int
+	account            *memory.Account // see NewReservedCache
+	reserved           int
 }
 
 // A directory serves many more keys than a page, so pages are evicted first, down to one part in minPageShare of the cache.
@@ -128,6 +131,7 @@ func (c *Cache) put(x *segmentIndex, key cacheKey, item *cacheItem) {
 	} else {
 		c.pageBytes += size
 	}
+	c.settle()
 }
 
 // grow accounts for memory that was added to an item.
@@ -137,6 +141,7 @@ func (c *Cache) grow(item *cacheItem, bytes int) {
 	if item.element != nil {
 		item.bytes, c.bytes = item.bytes+bytes, c.bytes+bytes
 		c.shrink(c.limit)
+		c.settle()
 	}
 }
 
@@ -169,6 +174,7 @@ func (c *Cache) evict(x *segmentIndex) {
 	for _, item := range x.cached {
 		c.remove(item)
 	}
+	c.settle()
 }
 
 func (c *Cache) remove(item *cacheItem) {

@@ -5,10 +5,14 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 )
 
 // maxQueuedWhileLimited is how many fetches a reader runs ahead while their size is limited. The limit can still fall.
 const maxQueuedWhileLimited = 2
+
+// sampleRows is the size of a first fetch, which measures the rows, if memory is short.
+const sampleRows = 16
 
 // LimitFetches sets the number of rows that the readers should return at a time. 0 means that there is no limit.
 func (o *Operator) LimitFetches(rows int) { o.fetchRows.Store(2 * int64(rows)) }
@@ -16,11 +20,13 @@ func (o *Operator) LimitFetches(rows int) { o.fetchRows.Store(2 * int64(rows)) }
 // fetchLimit passes the source's limit to one reader. It belongs to the reader's goroutine.
 type fetchLimit struct {
 	fetchsize.Limit
-	doubled bool
+	doubled  bool
+	budget   *readahead.Budget
+	rowBytes int // the average of the last fetch with rows, or 0
 }
 
-func newFetchLimit(ctx context.Context, largest *atomic.Int64) (context.Context, *fetchLimit) {
-	l := &fetchLimit{Limit: fetchsize.Limit{Ceiling: largest}}
+func newFetchLimit(ctx context.Context, largest *atomic.Int64, budget *readahead.Budget) (context.Context, *fetchLimit) {
+	l := &fetchLimit{Limit: fetchsize.Limit{Ceiling: largest}, budget: budget}
 	return fetchsize.With(ctx, &l.Limit), l
 }
 
@@ -36,7 +42,29 @@ func (l *fetchLimit) next(missing int) {
 		rows /= 2
 	}
 	l.doubled = !l.doubled
+	if fitting := l.fittingRows(); fitting > 0 && (rows == 0 || fitting < rows) {
+		rows = fitting
+	}
 	l.Begin(rows)
+}
+
+// fittingRows returns the rows that fit into the reader's part of the budget, or 0 if that part is large enough for any fetch.
+func (l *fetchLimit) fittingRows() int {
+	bytes := l.budget.PerReader(maxQueuedBytes)
+	switch {
+	case bytes == maxQueuedBytes:
+		return 0
+	case l.rowBytes == 0:
+		return sampleRows
+	}
+	return max(bytes/l.rowBytes, 1)
+}
+
+// measure records the size of a fetch.
+func (l *fetchLimit) measure(rows int64, bytes int) {
+	if rows > 0 {
+		l.rowBytes = bytes/int(rows) + 1
+	}
 }
 
 // farAhead reports whether a reader with this number of queued fetches must wait.

@@ -94,7 +94,7 @@ func (o *Operator) InTransaction() bool {
 
 func (l *sharedLog) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) {
 	defer close(l.done)
-	ctx, limit := newFetchLimit(ctx, fetchRows)
+	ctx, limit := newFetchLimit(ctx, fetchRows, nil)
 	for {
 		limit.next(0)
 		var f connector.LogFetch

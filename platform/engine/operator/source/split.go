@@ -190,12 +190,14 @@ func (s *split) start(ctx context.Context, r connector.Reader, budget *readahead
 	s.queue = make(chan fetched, maxQueued)
 	s.room = make(chan struct{}, 1)
 	s.done = make(chan struct{})
+	budget.AddReaders(1)
 	go s.read(ctx, fetchRows, wake)
 }
 
 func (s *split) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) {
 	defer close(s.done)
-	ctx, limit := newFetchLimit(ctx, fetchRows)
+	ctx, limit := newFetchLimit(ctx, fetchRows, s.budget)
+	defer s.budget.AddReaders(-1)
 	var update updateBoundary
 	defer func() { releaseFetches(update.fetches...) }()
 	for s.awaitRoom(ctx, limit) {
@@ -212,6 +214,7 @@ func (s *split) read(ctx context.Context, fetchRows *atomic.Int64, wake func()) 
 		if err != nil {
 			f = newFetched(connector.Fetch{}, err)
 		}
+		limit.measure(f.records(), f.Bytes)
 		f.partial = limit.Partial() && !f.Drained
 		if !s.enqueue(ctx, update.add(f), wake) || f.last {
 			return

@@ -7,8 +7,6 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
-	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -32,11 +30,12 @@ func digestOf(data []byte) [digestBytes]byte {
 // poller requests a URL repeatedly.
 type poller struct {
 	*asker
-	place  string
-	tag    string // of the last response
-	asked  time.Time
-	answer []json.RawMessage
-	next   int
+	place    string
+	tag      string // of the last response
+	asked    time.Time
+	answer   []json.RawMessage
+	next     int
+	reserved reservation
 	// If the URL has a cursor, seen contains the digests of the received rows of the last response that had any.
 	// Otherwise it is the result of Seen before the connection was opened.
 	seen []byte
@@ -54,7 +53,7 @@ func (p *poller) Receive(ctx context.Context) (messaging.Message, error) {
 			return messaging.Message{}, ctx.Err()
 		}
 		p.asked = time.Now()
-		if err := p.poll(ctx); err != nil {
+		if err := p.refresh(ctx); err != nil {
 			return messaging.Message{}, err
 		}
 	}
@@ -89,12 +88,9 @@ func (p *poller) poll(ctx context.Context) error {
 	if answer.StatusCode == http.StatusNotModified || answer.StatusCode == http.StatusNoContent {
 		return nil
 	}
-	body, err := io.ReadAll(io.LimitReader(answer.Body, maxPolled+1))
-	switch {
-	case err != nil:
-		return fmt.Errorf("%s: %w", p.host, err)
-	case len(body) > maxPolled:
-		return database.Permanent(nil, "the response from %s exceeds %d MiB; request fewer rows at a time", p.host, maxPolled>>20)
+	body, err := p.readBody(answer.Body)
+	if err != nil {
+		return err
 	}
 	p.tag = answer.Header.Get("ETag")
 	if len(bytes.TrimSpace(body)) == 0 { // like 204, it must not make the next response look changed
@@ -207,5 +203,8 @@ func (p *poller) Waits() bool { return p.next < len(p.answer) }
 // Ack does nothing, because HTTP has no acknowledgments.
 func (p *poller) Ack(uint64) error { return nil }
 
-// Close closes idle connections.
-func (p *poller) Close() { p.client.CloseIdleConnections() }
+// Close closes idle connections, and releases the last response.
+func (p *poller) Close() {
+	p.client.CloseIdleConnections()
+	p.reserved.release()
+}

@@ -83,11 +83,12 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 	}
 	return a.host, func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
 		if a.every > 0 {
-			p := &poller{asker: a, place: from.Place, seen: from.Seen, asked: time.Now()}
-			if err := p.poll(ctx); err != nil { // only a response proves that the connection works
+			p := &poller{asker: a, place: from.Place, seen: from.Seen, asked: time.Now(), reserved: reservation{account: env.Memory}}
+			if err := p.refresh(ctx); err != nil { // only a response proves that the connection works
 				return nil, err
 			}
 			if connector.CallerOf(ctx).Once && p.lacking != "" { // an interactive caller is waiting for the error
+				p.Close()
 				return nil, database.Permanent(nil, "the response has no field %s; set the items option to the path of the array that contains the rows", p.lacking)
 			}
 			return p, nil

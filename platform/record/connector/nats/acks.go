@@ -25,7 +25,7 @@ type storedSubjects struct {
 // detect returns the subjects of the streams that overlap with a pattern. It uses its own connection, because a missing
 // permission would remain the last error of the publishing one.
 func (d *storedSubjects) detect(ctx context.Context, s *server, pattern string) ([]string, error) {
-	nc, err := s.connect()
+	nc, err := s.connect(s.dial)
 	if err != nil {
 		return nil, err
 	}

@@ -18,15 +18,19 @@ import (
 // client is a JetStream connection that is opened on demand. One goroutine uses it at a time.
 type client struct {
 	*server
-	nc *nats.Conn
-	js jetstream.JetStream
+	nc    *nats.Conn
+	js    jetstream.JetStream
+	inbox *inbox // nil before the first connection
 }
 
 func (c *client) open() (err error) {
 	if c.nc != nil && !c.nc.IsClosed() {
 		return nil
 	}
-	if c.nc, err = c.connect(); err == nil {
+	if c.inbox == nil {
+		c.inbox = &inbox{budget: c.budget}
+	}
+	if c.nc, err = c.connect(inboxDialer{c.dial, c.inbox}); err == nil {
 		c.js, err = jsdomain.New(c.nc)
 	}
 	return err
@@ -36,6 +40,7 @@ func (c *client) close() {
 	if c.nc != nil {
 		c.nc.Close()
 		c.nc = nil
+		c.inbox.watch(nil, 0)
 	}
 }
 

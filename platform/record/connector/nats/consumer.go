@@ -74,11 +74,12 @@ func (c *client) consume(ctx context.Context, info *jetstream.StreamInfo, cfg je
 	}
 	n.pending = created.CachedInfo().NumPending
 	average := info.State.Bytes/max(info.State.Msgs, 1) + 1
-	n.batch = min(uint64(natslimits.PullMaxMessages(created, pullMessages)), pullBytes/average+1)
+	n.batch = min(uint64(natslimits.PullMaxMessages(created, pullMessages)), uint64(c.budget.PerReader(2*pullBytes))/2/average+1)
 	n.request = fmt.Appendf(nil, `{"batch":%d,"expires":%d,"idle_heartbeat":%d}`, n.batch, pullLifetime, heartbeat)
 	if n.sub, err = c.nc.SubscribeSync(c.nc.NewInbox()); err != nil {
 		return nil, err
 	}
+	c.inbox.watch(n.sub, 0)
 	return n, errors.Join(n.sub.SetPendingLimits(nats.DefaultSubPendingMsgsLimit, -1), n.pull())
 }
 

@@ -45,6 +45,7 @@ func (r *reader) begin(ctx context.Context, f feed, after connector.Position) (_
 	if err != nil {
 		return nil, err
 	}
+	r.budget.AddReaders(1)
 	return r, nil
 }
 
@@ -70,6 +71,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		if r.failure = r.feed.fill(ctx); r.failure == nil {
 			r.retry.Over()
 		}
+		r.inbox.update()
 		if f, ok := r.result(r.at != before); ok {
 			return f, nil
 		}
@@ -104,6 +106,7 @@ func (r *reader) disconnect() {
 func (r *reader) Close() error {
 	r.disconnect()
 	r.Reset()
+	r.budget.AddReaders(-1)
 	return nil
 }
 
@@ -120,6 +123,7 @@ func (f *subjectFeed) start(context.Context) (err error) {
 	if f.sub, err = f.nc.SubscribeSync(f.subject); err != nil {
 		return err
 	}
+	f.inbox.watch(f.sub, 2*int(f.nc.MaxPayload()))
 	return cmp.Or(f.nc.FlushTimeout(connectFor), f.nc.LastError()) // the latter reports a missing permission
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/store/jsdomain"
 )
@@ -34,6 +35,8 @@ type server struct {
 	domain  string
 	options []nats.Option
 	log     *slog.Logger
+	dial    dialer
+	budget  *readahead.Budget // of all connections
 }
 
 const connectFor = 10 * time.Second
@@ -65,7 +68,8 @@ func serverOf(spec connector.Spec, env connector.Env, v connector.Values) (s ser
 			return s, spec.Fault("url", "the URL must not contain a password: store it with weir secret set NAME and set password to ${secret:NAME}")
 		}
 	}
-	s.options = []nats.Option{nats.Name("weir"), nats.SetCustomDialer(dialer(env.Dial)), nats.Timeout(connectFor), nats.NoReconnect(),
+	s.dial, s.budget = dialer(env.Dial), readahead.New(env.Memory)
+	s.options = []nats.Option{nats.Name("weir"), nats.Timeout(connectFor), nats.NoReconnect(),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { // for example, messages dropped for a slow consumer
 			env.Log.Warn("NATS connection error", "server", s.url, "error", err)
 		})}
@@ -89,8 +93,8 @@ func serverOf(spec connector.Spec, env connector.Env, v connector.Values) (s ser
 }
 
 // connect opens a connection and authenticates. The caller reconnects when the connection is lost.
-func (s *server) connect() (*nats.Conn, error) {
-	nc, err := nats.Connect(s.url, s.options...)
+func (s *server) connect(d nats.CustomDialer) (*nats.Conn, error) {
+	nc, err := nats.Connect(s.url, append(slices.Clip(s.options), nats.SetCustomDialer(d))...)
 	if err != nil {
 		return nil, s.explain(err)
 	}

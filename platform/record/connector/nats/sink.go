@@ -39,7 +39,7 @@ func openSink(spec connector.Spec, env connector.Env, v connector.Values) (strin
 				return nil, err
 			}
 		}
-		nc, err := s.connect()
+		nc, err := s.connect(s.dial)
 		if err != nil {
 			return nil, err
 		}

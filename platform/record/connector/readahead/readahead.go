@@ -1,7 +1,8 @@
 // Package readahead reserves the records that a source has fetched, but that its task has not processed yet.
 //
 // Reading ahead is optional, so it never fails a job. It is reserved like memory that can be spilled, and pauses when the
-// reservation is rejected. A reader whose own queue is empty must still fetch, or its split would stop.
+// reservation is rejected. A reader whose own queue is empty must still fetch, or its split would stop. Such
+// fetches are charged to the account, and PerReader keeps them small.
 package readahead
 
 import (
@@ -25,6 +26,8 @@ type Budget struct {
 
 	mu               sync.Mutex // guards what follows
 	queued, reserved int64
+	charged          int64 // the queued bytes that could not be reserved
+	readers          int
 }
 
 // New returns a budget that reserves from an account. A nil account grants everything.
@@ -38,19 +41,32 @@ func (b *Budget) Add(bytes int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.queued += int64(bytes)
-	if required := max(b.queued-minBytes, 0); required > b.reserved {
+	required := max(b.queued-minBytes, 0)
+	if required > b.reserved {
 		b.grow()
-	} else if excess := b.reserved - required; excess > 2*stepBytes || required == 0 && excess > 0 {
+		return
+	}
+	b.charge(0)
+	if excess := b.reserved - required; excess > 2*stepBytes || required == 0 && excess > 0 {
 		b.account.Release(excess)
 		b.reserved = required
 	}
 }
 
+func (b *Budget) charge(bytes int64) {
+	if bytes != b.charged {
+		b.account.Charge(bytes - b.charged)
+		b.charged = bytes
+	}
+}
+
 func (b *Budget) grow() {
+	b.charge(0)
 	missing := b.queued - minBytes - b.reserved
 	if more := min(max(missing, stepBytes), b.maxReserved()-b.reserved); missing > 0 && more > 0 && b.account.ReserveSpillable(more) {
 		b.reserved += more
 	}
+	b.charge(max(b.queued-minBytes-b.reserved, 0))
 }
 
 func (b *Budget) maxReserved() int64 { return b.account.SpillableLimit() / spillableFraction }
@@ -72,4 +88,27 @@ func (b *Budget) Limit(most int) int {
 		return most
 	}
 	return int(min(minBytes+b.maxReserved(), int64(most)))
+}
+
+// AddReaders changes the number of readers that share the budget.
+func (b *Budget) AddReaders(n int) {
+	if b != nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.readers += n
+	}
+}
+
+// PerReader returns each reader's part of Limit, but at most the given size.
+func (b *Budget) PerReader(most int) int {
+	if b == nil {
+		return most
+	}
+	b.mu.Lock()
+	readers := max(b.readers, 1)
+	b.mu.Unlock()
+	if readers*most <= minBytes {
+		return most
+	}
+	return b.Limit(readers*most) / readers
 }

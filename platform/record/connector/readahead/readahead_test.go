@@ -36,3 +36,19 @@ func TestQueuesAreReservedAndLeaveRoomForState(t *testing.T) {
 		t.Errorf("at most %d bytes were queued, and %d remain reserved", peak, job.Used())
 	}
 }
+
+func TestFetchesBeyondTheShareAreCharged(t *testing.T) {
+	const readers, fetch = 64, 1 << 20
+	account := memory.NewRoot(64 << 20)
+	b := New(account)
+	for range readers {
+		b.AddReaders(1)
+		b.Add(fetch)
+	}
+	if !b.Full() || account.Used() != readers*fetch-minBytes || b.PerReader(fetch) > fetch/2 {
+		t.Errorf("%d bytes are reserved, and each reader can fetch %d", account.Used(), b.PerReader(fetch))
+	}
+	if b.Add(-readers * fetch); account.Used() != 0 {
+		t.Errorf("%d bytes remain reserved", account.Used())
+	}
+}
