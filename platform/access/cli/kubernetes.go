@@ -99,7 +99,7 @@ func (a *app) kubernetesInitSecrets() *cobra.Command {
 	var secrets kubernetes.Secrets
 	cmd := &cobra.Command{
 		Use: "init-secrets NAMESPACE", Short: "Fill the empty Secrets of a Helm release with random values",
-		Long: `Generate the API tokens, the encryption key, the NATS password and the TLS certificate
+		Long: `Generate the API tokens, the encryption key, the NATS password and the TLS certificates
 of a Helm release in a Kubernetes namespace. The Secrets must exist, and existing values
 are never replaced. The chart runs this command in a Job if it is rendered with helm
 template.`,
@@ -125,6 +125,9 @@ template.`,
 	f.StringVar(&secrets.NATS, "nats-secret", "", "name of the Secret for the NATS password")
 	f.StringVar(&secrets.TLS, "tls-secret", "", "name of the Secret for the TLS certificate, its key and its CA certificate")
 	f.StringSliceVar(&secrets.TLSHosts, "tls-hosts", nil, "comma-separated host names and IP addresses of the certificate")
+	f.StringVar(&secrets.NATSTLS, "nats-tls-secret", "", "name of the Secret for the TLS certificate of NATS")
+	f.StringSliceVar(&secrets.NATSHosts, "nats-tls-hosts", nil, "comma-separated host names of that certificate")
 	cmd.MarkFlagsRequiredTogether("tls-secret", "tls-hosts")
+	cmd.MarkFlagsRequiredTogether("nats-tls-secret", "nats-tls-hosts")
 	return cmd
 }

@@ -103,7 +103,7 @@ func TestASyncOfTheRenderedChartNeverReplacesSecrets(t *testing.T) {
 			c.Apply(t, namespace, c.Helm(t, namespace, "template", "--set", withNATS))
 			job := c.as(t, namespace, "weir-secrets")
 			Until(t, "the Job succeeds", func() bool {
-				_, err := Secrets{namespace, "weir-tokens", "weir-key", "weir-nats", "weir-tls", []string{"localhost"}}.Initialize(t.Context(), job)
+				_, err := Secrets{namespace, "weir-tokens", "weir-key", "weir-nats", "weir-tls", []string{"localhost"}, "weir-nats-tls", []string{"localhost"}}.Initialize(t.Context(), job)
 				return err == nil
 			})
 			now := credentials(t, c, namespace)
@@ -138,9 +138,9 @@ func TestValuesSelectWhatIsRendered(t *testing.T) {
 	t.Parallel()
 	c := Shared.Shared(t)
 	rendered := c.Helm(t, "streams", "template", "--set",
-		withNATS+",tls.secret=my-tls,tokensSecret=my-tokens,keySecret=my-key,nats.passwordSecret=my-nats,pipelines.enabled=false,workers.maxReplicas=3,workers.cache=5Gi,workers.storageClass=fast")
+		withNATS+",tls.secret=my-tls,tokensSecret=my-tokens,keySecret=my-key,nats.passwordSecret=my-nats,nats.tlsSecret=my-nats-tls,pipelines.enabled=false,workers.maxReplicas=3,workers.cache=5Gi,workers.storageClass=fast")
 	for text, want := range map[string]bool{
-		"kind: Secret": false, "kind: Job": false, "secretName: my-key": true, "secretName: my-tls": true, "--plain-http": false, "name: my-nats, key: password": true, "name: my-nats, key: login": true,
+		"kind: Secret": false, "kind: Job": false, "secretName: my-key": true, "secretName: my-tls": true, "secretName: my-nats-tls": true, "--plain-http": false, "name: my-nats, key: password": true, "name: my-nats, key: login": true,
 		"--resources=false": true, "kind: ClusterRole": false, "--blob-cache=1024": true, "storageClassName: fast": true, "sizeLimit": false, "--disk-limit": false, "--nats-domain": false,
 		`sync_interval: "always"`: true, "--nats-sync-always": true, "kind: PodDisruptionBudget\nmetadata:\n  name: weir-nats\n": true,
 	} {

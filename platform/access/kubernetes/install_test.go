@@ -121,12 +121,19 @@ func TestTheRenderedChartRunsAHighlyAvailableCluster(t *testing.T) {
 		t.Errorf("the Raft port answered a client without a certificate with %v", err)
 	}
 
-	route, err := net.Dial("tcp", net.JoinHostPort(n.address(n.firstNATS()).String(), "6222"))
-	Must(t, err)
-	defer route.Close()
-	info := make([]byte, 4096)
-	size, err := route.Read(info)
-	if err != nil || !strings.Contains(string(info[:size]), `"auth_required":true`) {
-		t.Errorf("the NATS route port does not require authentication: %s, %v", info[:size], err)
+	for _, port := range []string{"4222", "6222"} {
+		conn, err := net.Dial("tcp", net.JoinHostPort(n.address(n.firstNATS()).String(), port))
+		Must(t, err)
+		defer conn.Close()
+		if port == "6222" { // a route starts with the handshake
+			roots.AppendCertsFromPEM(n.secret("weir-nats-tls")["ca.crt"])
+			conn = tls.Client(conn, &tls.Config{RootCAs: roots, ServerName: n.firstNATS()})
+		}
+		conn.SetDeadline(time.Now().Add(time.Minute))
+		info := make([]byte, 4096)
+		size, err := conn.Read(info)
+		if got := fmt.Sprint(string(info[:size]), err); !strings.Contains(got, map[string]string{"4222": `"tls_required":true`, "6222": "certificate required"}[port]) {
+			t.Errorf("NATS port %s answered a client without TLS credentials with %s", port, got)
+		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"net/http"
 
@@ -17,20 +18,24 @@ type Secrets struct {
 	Tokens, Key, NATS, TLS string
 	// TLSHosts are the host names and IP addresses of the certificate in TLS.
 	TLSHosts []string
+	// NATSTLS and NATSHosts are the same for the installed NATS cluster.
+	NATSTLS   string
+	NATSHosts []string
 }
 
 // Initialize fills the Secrets that are empty with random values, and returns their names. The chart renders empty
 // Secrets when it cannot read the existing ones (ADR 117).
 func (s Secrets) Initialize(ctx context.Context, api *API) (filled []string, err error) {
 	certificate, err := newCertificate(s.TLSHosts)
-	if err != nil {
+	natsCertificate, natsErr := newCertificate(s.NATSHosts)
+	if err := errors.Join(err, natsErr); err != nil {
 		return nil, fmt.Errorf("generate a certificate: %w", err)
 	}
 	for _, one := range []struct {
 		name      string
 		values    map[string]string
 		immutable bool
-	}{{s.Tokens, newTokens(), false}, {s.Key, newKey(), true}, {s.NATS, newNATSLogin(), false}, {s.TLS, certificate, false}} {
+	}{{s.Tokens, newTokens(), false}, {s.Key, newKey(), true}, {s.NATS, newNATSLogin(), false}, {s.TLS, certificate, false}, {s.NATSTLS, natsCertificate, false}} {
 		if one.name == "" {
 			continue
 		}

@@ -52,6 +52,9 @@ nats:
   # The name of an existing Secret for the installed cluster. Its key password contains letters and digits and starts
   # with a letter, and its key login contains weir:PASSWORD. If this value is empty, the chart generates the Secret.
   passwordSecret: ''
+  # A Secret like tls.secret for *.RELEASE-nats.NAMESPACE.svc.cluster.local, with server and client authentication. Restart
+  # the NATS pods when it changes. If this value is empty, the chart generates one.
+  tlsSecret: ''
   syncInterval: always  # with a duration such as 2m, a power failure can lose acknowledged writes
   replicas: 3
   image: nats:2.15-alpine

@@ -61,6 +61,21 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
   secret: {secretName: {{ include "weir.tls" . }}, items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
 {{- end }}
 
+{{/* The name of the Secret with the certificate of the installed NATS cluster; empty without one. It is separate from
+tls.secret, because NATS does not reload a renewed certificate. */}}
+{{- define "weir.natsTLS" -}}
+{{- if and .Values.nats.install (include "weir.tls" .) }}{{ .Values.nats.tlsSecret | default (printf "%s-nats-tls" (include "weir.name" .)) }}{{ end }}
+{{- end }}
+
+{{- define "weir.natsHosts" -}}
+*.{{ include "weir.name" . }}-nats.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "weir.natsCAVolume" -}}
+- name: nats-ca
+  secret: {secretName: {{ include "weir.natsTLS" . }}, items: [{key: ca.crt, path: ca.crt}]}
+{{- end }}
+
 {{/* The namespace mapping as KUBERNETES=WEIR pairs. */}}
 {{- define "weir.namespaces" -}}
 {{- $pairs := list }}

@@ -83,6 +83,9 @@ spec:
             {{- else }}
             - --plain-http
             {{- end }}
+            {{- if include "weir.natsTLS" . }}
+            - --nats-ca=/etc/weir/nats/ca.crt
+            {{- end }}
             {{- with .Values.controllers.extraArgs }}{{ toYaml . | nindent 12 }}{{ end }}
           env:
             - name: POD
@@ -108,6 +111,9 @@ spec:
             {{- if include "weir.tls" . }}
             - {name: tls, mountPath: /etc/weir/tls, readOnly: true}
             {{- end }}
+            {{- if include "weir.natsTLS" . }}
+            - {name: nats-ca, mountPath: /etc/weir/nats, readOnly: true}
+            {{- end }}
       volumes:
         - name: tmp
           emptyDir: {}
@@ -117,6 +123,9 @@ spec:
           secret: {secretName: {{ include "weir.key" . }}, items: [{key: secrets.key, path: secrets.key}]}
         {{- if include "weir.tls" . }}
         {{- include "weir.tlsVolume" . | nindent 8 }}
+        {{- end }}
+        {{- if include "weir.natsTLS" . }}
+        {{- include "weir.natsCAVolume" . | nindent 8 }}
         {{- end }}
   volumeClaimTemplates:
     - metadata:

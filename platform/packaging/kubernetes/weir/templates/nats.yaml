@@ -7,9 +7,14 @@ lame_duck_duration: 30s
 lame_duck_grace_period: 10s
 jetstream { store_dir: /data, sync_interval: {{ include "weir.natsSync" . | quote }} }
 authorization { user: weir, password: $PASSWORD }
+{{- $tls := "" }}
+{{- if include "weir.natsTLS" . }}
+{{- $tls = "tls { cert_file: /etc/tls/tls.crt, key_file: /etc/tls/tls.key, ca_file: /etc/tls/ca.crt }" }}
+{{ $tls }}
+{{- end }}
 {{- if gt (int .Values.nats.replicas) 1 }}
 # The authorization of clients does not cover routes.
-cluster { name: weir, port: 6222, authorization { user: weir, password: $PASSWORD }, routes: $ROUTES }
+cluster { name: weir, port: 6222, authorization { user: weir, password: $PASSWORD }, routes: $ROUTES{{ with $tls }}, {{ . }}{{ end }} }
 {{- end }}
 {{- end }}
 
@@ -109,9 +114,16 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: config, mountPath: /etc/nats, readOnly: true}
+            {{- if include "weir.natsTLS" . }}
+            - {name: tls, mountPath: /etc/tls, readOnly: true}
+            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
+        {{- with include "weir.natsTLS" . }}
+        - name: tls
+          secret: {secretName: {{ . }}, items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}]}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

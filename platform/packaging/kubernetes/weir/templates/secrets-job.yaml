@@ -4,6 +4,7 @@
 {{- if not .Values.keySecret }}{{ $_ := set $secrets "key" (include "weir.key" .) }}{{ end }}
 {{- if and .Values.nats.install (not .Values.nats.passwordSecret) }}{{ $_ := set $secrets "nats" (include "weir.natsSecret" .) }}{{ end }}
 {{- if and (include "weir.tls" .) (not .Values.tls.secret) }}{{ $_ := set $secrets "tls" (include "weir.tls" .) }}{{ end }}
+{{- if and (include "weir.natsTLS" .) (not .Values.nats.tlsSecret) }}{{ $_ := set $secrets "nats-tls" (include "weir.natsTLS" .) }}{{ end }}
 
 {{- define "weir.secretsPod" -}}
 {{- $root := index . 0 -}}
@@ -28,6 +29,9 @@ spec:
         {{- end }}
         {{- if (index . 1).tls }}
         - {{ printf "--tls-hosts=%s" (include "weir.tlsHosts" $root) | quote }}
+        {{- end }}
+        {{- if hasKey (index . 1) "nats-tls" }}
+        - {{ printf "--nats-tls-hosts=%s" (include "weir.natsHosts" $root) | quote }}
         {{- end }}
       resources:
         requests: {cpu: 10m, memory: 64Mi}

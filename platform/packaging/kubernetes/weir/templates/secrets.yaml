@@ -15,6 +15,21 @@ metadata:
 type: Opaque
 {{- end }}
 
+{{- define "weir.certificate" -}}
+{{- $root := index . 0 -}}
+{{ include "weir.secret" . }}
+{{- if include "weir.online" $root }}
+{{- $old := lookup "v1" "Secret" $root.Release.Namespace (index . 1) }}
+{{- if $old.data }}
+data: {{ toJson $old.data }}
+{{- else }}
+{{- $ca := genCA "Weir cluster CA" 3650 }}
+{{- $pair := genSignedCert "weir" (list "127.0.0.1") (without (index . 2 | splitList ",") "127.0.0.1") 3650 $ca }}
+data: {{ dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key) | toJson }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "weir.newToken" -}}
 {{ printf "weir_%sa_%sa" (randAlpha 9 | lower) (randAlpha 51 | lower) }}
 {{- end }}
@@ -60,15 +75,9 @@ stringData:
 {{- end }}
 {{- if and (include "weir.tls" .) (not .Values.tls.secret) }}
 ---
-{{ include "weir.secret" (list . (include "weir.tls" .)) }}
-{{- if $online }}
-{{- $old := lookup "v1" "Secret" .Release.Namespace (include "weir.tls" .) }}
-{{- if $old.data }}
-data: {{ toJson $old.data }}
-{{- else }}
-{{- $ca := genCA "Weir cluster CA" 3650 }}
-{{- $pair := genSignedCert "weir" (list "127.0.0.1") (without (include "weir.tlsHosts" . | splitList ",") "127.0.0.1") 3650 $ca }}
-data: {{ dict "ca.crt" (b64enc $ca.Cert) "tls.crt" (b64enc $pair.Cert) "tls.key" (b64enc $pair.Key) | toJson }}
+{{ include "weir.certificate" (list . (include "weir.tls" .) (include "weir.tlsHosts" .)) }}
 {{- end }}
-{{- end }}
+{{- if and (include "weir.natsTLS" .) (not .Values.nats.tlsSecret) }}
+---
+{{ include "weir.certificate" (list . (include "weir.natsTLS" .) (include "weir.natsHosts" .)) }}
 {{- end }}

@@ -56,6 +56,9 @@ spec:
             {{- else }}
             - --plain-http
             {{- end }}
+            {{- if include "weir.natsTLS" . }}
+            - --nats-ca=/etc/weir/nats/ca.crt
+            {{- end }}
             {{- with .Values.workers.extraArgs }}{{ toYaml . | nindent 12 }}{{ end }}
           env:
             - name: POD
@@ -76,6 +79,9 @@ spec:
             {{- if include "weir.tls" . }}
             - {name: tls, mountPath: /etc/weir/tls, readOnly: true}
             {{- end }}
+            {{- if include "weir.natsTLS" . }}
+            - {name: nats-ca, mountPath: /etc/weir/nats, readOnly: true}
+            {{- end }}
       volumes:
         - name: cache
           {{- if .Values.workers.storageClass }}
@@ -92,4 +98,7 @@ spec:
           emptyDir: {}
         {{- if include "weir.tls" . }}
         {{- include "weir.tlsVolume" . | nindent 8 }}
+        {{- end }}
+        {{- if include "weir.natsTLS" . }}
+        {{- include "weir.natsCAVolume" . | nindent 8 }}
         {{- end }}
