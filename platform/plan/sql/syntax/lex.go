@@ -40,9 +40,13 @@ type token struct {
 	upper string // of a word
 }
 
+// minTokens is the room for the tokens of a script other than its lists.
+const minTokens = 32
+
 // lex splits a script into tokens. The last token marks the end.
 func lex(s string, d Dialect) []token {
-	l := lexer{s: s, dialect: d}
+	// Only lists make a script long, and growing the slice would take most of the time to read them.
+	l := lexer{s: s, dialect: d, tokens: make([]token, 0, min(2*strings.Count(s, ","), 4*MaxInValues)+minTokens)}
 	for {
 		l.blanks()
 		t := l.next()

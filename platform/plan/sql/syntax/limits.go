@@ -37,11 +37,9 @@ func (p *parser) repeat(start, times int) {
 
 // inList reads the list of IN.
 func (p *parser) inList() []Expr {
+	p.checkInLength()
 	out, computed := []Expr{p.expr()}, 0
 	for p.eat(",") {
-		if len(out) == MaxInValues {
-			panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("the list of IN exceeds the limit of %d values", MaxInValues), Hint: "join with a table instead", limit: true})
-		}
 		item := p.expr()
 		if out = append(out, item); readsColumn(item) {
 			if computed++; computed > maxComputedInValues {
@@ -50,6 +48,26 @@ func (p *parser) inList() []Expr {
 		}
 	}
 	return out
+}
+
+// checkInLength counts the values of the list that starts here, before any of them is parsed.
+func (p *parser) checkInLength() {
+	if len(p.tokens)-p.at <= 2*MaxInValues {
+		return
+	}
+	values, depth := 1, 0
+	for i := p.at; i < len(p.tokens) && depth >= 0; i++ {
+		switch t := &p.tokens[i]; {
+		case t.is("("), t.is("["):
+			depth++
+		case t.is(")"), t.is("]"):
+			depth--
+		case depth == 0 && t.is(","):
+			if values++; values > MaxInValues {
+				panic(&Error{Span: p.tokens[i+1].Span, Message: fmt.Sprintf("the list of IN exceeds the limit of %d values", MaxInValues), Hint: "join with a table instead", limit: true})
+			}
+		}
+	}
 }
 
 // readsColumn reports whether an expression is a column, or has one among its direct operands.
