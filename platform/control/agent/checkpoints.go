@@ -64,8 +64,6 @@ func (a *Agent) compact(w *wish, attempt uint64) {
 	if j == nil {
 		return
 	}
-	j.EnableStorage()
-	j.UsePages(true)
 	last := p.Job.Last
 	if last == nil {
 		return

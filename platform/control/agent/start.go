@@ -62,8 +62,7 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 		return worker.Start{}, fmt.Errorf("start pipeline %s: the catalog has format %d, but this worker requires format %d; upgrade all controllers", p.Name, w.Level, catalog.PreviousFormat)
 	}
 	s := worker.Start{Pipeline: catalog.Key(p.Namespace, p.Name), UID: p.UID, Born: p.Created, Attempt: p.Job.Attempt, Revision: p.Job.Revision, Regions: p.Job.Regions, Self: w.epoch, Woken: p.Job.Rests, Trial: p.OnTrial() && p.Succeeds == nil}
-	s.Storage, s.Paged, s.LastUsedID, s.PauseChanged = true, true, p.Job.LastUsedID(), a.leader.Wake
-	s.Retain, s.PendingRows = true, true
+	s.LastUsedID, s.PauseChanged = p.Job.LastUsedID(), a.leader.Wake
 	s.Requested = func(attempt uint64, r operator.CheckpointRequest) {
 		a.leader.Tell(needed(a.leader.Epoch(), p.UID, attempt, r))
 	}

@@ -360,17 +360,20 @@ func TestLeadershipThatIsLostAndGainedAgainLeavesTheAttemptAlone(t *testing.T) {
 			defer n.Close()
 			nodes = append(nodes, n)
 		}
-		lead := func(want *raftmeta.Node) { // until it does
-			for !want.Leads() {
-				for _, n := range nodes {
-					if n.Leads() {
-						_ = n.HandOver(t.Context()) // refused while the next one is behind
-					}
+		// The leader cannot reach the third node during a transfer, because those two could otherwise take turns until the
+		// worker's lease has expired.
+		leadFirst := func() {
+			for !nodes[0].Leads() {
+				for i := 1; i < len(nodes); i++ {
+					third := transports[len(nodes)-i]
+					transports[i].Disconnect(third.LocalAddr())
+					_ = nodes[i].HandOver(t.Context()) // rejected while the first node is behind
+					transports[i].Connect(third.LocalAddr(), third)
 				}
 				<-time.After(300 * time.Millisecond)
 			}
 		}
-		lead(nodes[0])
+		leadFirst()
 		if err := nodes[0].Ready(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -388,9 +391,9 @@ func TestLeadershipThatIsLostAndGainedAgainLeavesTheAttemptAlone(t *testing.T) {
 				<-time.After(100 * time.Millisecond)
 			}
 			<-time.After(time.Second)
-			h.sweepBy(uid, h.job(uid))  // who leads now knows of no merge
+			h.sweepBy(uid, h.job(uid))
 			w.Allow(each * (round + 1)) // shown only when it leads again
-			lead(nodes[0])
+			leadFirst()
 			h.shown(uid)
 			h.whole(uid)
 		}

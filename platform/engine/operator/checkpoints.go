@@ -116,8 +116,6 @@ func (c *CheckpointControl) Paused() bool { return c != nil && (c.Pausing() || c
 
 // OutputStore holds output of exactly-once sinks that does not fit in memory.
 type OutputStore interface {
-	// Writable reports whether all processes of the cluster support spilled and packed transactions.
-	Writable() bool
 	// LastUsedID returns an ID above which no transaction was committed before this attempt.
 	LastUsedID() uint64
 	// Write stores the output of a transaction, which must be part of the task's next snapshot. It claims the

@@ -102,8 +102,6 @@ type Context struct {
 	// RetainedOutput is nil if sinks cannot retain output. Revision is the one with which the attempt has started.
 	RetainedOutput RetainedOutput
 	Revision       uint64
-	// PendingRows reports that all workers support connector.PendingRetrier.
-	PendingRows bool
 	// Memory is the operator's account, from which it reserves its buffers. The task closes it after the operator.
 	// It can be nil, which grants everything.
 	Memory *memory.Account

@@ -203,7 +203,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 
 		Watermarks:  t.services.Watermarks,
 		Checkpoints: t.services.Checkpoints,
-		OutputStore: t.services.OutputStore, RetainedOutput: t.services.RetainedOutput, Revision: t.services.Revision, PendingRows: t.services.PendingRows,
+		OutputStore: t.services.OutputStore, RetainedOutput: t.services.RetainedOutput, Revision: t.services.Revision,
 		Memory:    n.memory,
 		SpillDir:  t.services.SpillDir,
 		CatchesUp: t.spec.Job.CatchesUp, LoadsBroadcast: t.spec.Job.LoadsBroadcast[n.spec.ID],

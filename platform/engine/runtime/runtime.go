@@ -111,12 +111,11 @@ type Services struct {
 	Spans  map[string]trace.Kind
 	// Watermarks is passed to operators; see operator.Context.
 	Watermarks *operator.WatermarkTracker
-	// The next five fields are passed to operators as well.
+	// The next four fields are passed to operators as well.
 	Checkpoints    *operator.CheckpointControl
 	OutputStore    operator.OutputStore
 	RetainedOutput operator.RetainedOutput
 	Revision       uint64
-	PendingRows    bool
 	// Memory is the job's account, below which each operator gets its own; nil means unlimited.
 	Memory   *memory.Account
 	SpillDir string

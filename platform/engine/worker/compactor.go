@@ -83,12 +83,12 @@ type round struct {
 	carriedBy uint64         // the checkpoint that took the result
 }
 
-// Compact plans compactions in the background after a commit or a restore. It does nothing without Start.Storage.
+// Compact plans compactions in the background after a commit or a restore.
 func (j *Job) Compact(from Compaction) {
 	c := j.compactor
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !j.storage.Load() || from.Attempt != c.attempt || !c.stale || c.postponed() || j.ctx.Err() != nil {
+	if from.Attempt != c.attempt || !c.stale || c.postponed() || j.ctx.Err() != nil {
 		return
 	}
 	if c.next = &from; !c.planning {
@@ -323,7 +323,7 @@ func (c *compactor) take(checkpoint uint64, ops []snapshot.OperatorSnapshot) (me
 	for _, id := range slices.Compact(ids) {
 		inFlight = append(inFlight, snapshot.CompactionItem(id))
 	}
-	if changed && c.job.storage.Load() {
+	if changed {
 		c.changes = append(c.changes, checkpoint)
 	}
 	c.stale = c.stale || changed || len(merged) > 0 || len(ids) > 0 // a fold can move the inputs of a merge

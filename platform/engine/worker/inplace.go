@@ -68,7 +68,7 @@ func (c *compactor) planMerges(m *snapshot.Manifest, part statePart, running []s
 	if m.Meta.Attempt != c.attempt { // until the first checkpoint, assume the policy that merges less
 		usage.liveBytes = m.StateBytes(part.operator, part.groups)
 	}
-	if c.job.paged.Load() && !usage.thrashes {
+	if !usage.thrashes {
 		return m.PlanPagedMerge(part.operator, part.groups, running, usage.liveBytes, usage.fragmented...)
 	}
 	return m.PlanMerge(part.operator, part.groups, running)

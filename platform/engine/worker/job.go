@@ -29,8 +29,6 @@ type Job struct {
 
 	control   *operator.CheckpointControl
 	compactor *compactor
-	storage   atomic.Bool // see Start.Storage
-	paged     atomic.Bool // see Start.Paged
 	logging   atomic.Bool // see UseLog
 
 	mu          sync.Mutex // guards what follows, and what regions say of it
@@ -105,8 +103,6 @@ func (j *Job) begin(s Start) ([]*region, error) {
 	if err != nil {
 		return nil, err
 	}
-	j.storage.Store(s.Storage)
-	j.paged.Store(s.Paged)
 	j.compactor.reset(&s)
 	var begun []*region
 	for _, g := range s.Graph.Regions() {

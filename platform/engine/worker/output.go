@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"iter"
 
@@ -31,30 +32,26 @@ func (j *Job) newControl(s *Start) *operator.CheckpointControl {
 // Checkpoints returns the control through which the job's operators request checkpoints and pause its sources.
 func (j *Job) Checkpoints() *operator.CheckpointControl { return j.control }
 
-// EnableStorage is called once Start.Storage becomes true for a running job.
-func (j *Job) EnableStorage() { j.storage.Store(true) }
-
-// UsePages updates Start.Paged for a running job.
-func (j *Job) UsePages(use bool) { j.paged.Store(use) }
-
 // UseLog sets whether the job's parts and compactions are written to the checkpoint log.
 func (j *Job) UseLog(use bool) { j.logging.Store(use) }
 
 // partID names objects that this worker writes.
 func (j *Job) partID(id, attempt uint64) snapshot.PartID {
-	p := snapshot.PartID{Pipeline: j.uid, Checkpoint: id, Attempt: attempt, Worker: j.options.ID, Paged: j.paged.Load(), Local: j.options.BucketInterval == 0, SpillDir: j.options.SpillDir}
-	if j.storage.Load() {
-		if p.VolumeBits = j.options.VolumeBits; p.VolumeBits == 0 {
-			p.VolumeBits = snapshot.DefaultVolumeBits
-		}
+	return snapshot.PartID{
+		Pipeline: j.uid, Checkpoint: id, Attempt: attempt, Worker: j.options.ID, Local: j.options.BucketInterval == 0, SpillDir: j.options.SpillDir,
+		VolumeBits: cmp.Or(j.options.VolumeBits, snapshot.DefaultVolumeBits),
 	}
-	return p
 }
 
 // outputStore implements operator.OutputStore for the sinks of a region.
 type outputStore struct{ region *region }
 
-func (s outputStore) Writable() bool { return s.region.job.storage.Load() }
+func (r *region) outputStore() operator.OutputStore {
+	if r.start.Ephemeral {
+		return nil
+	}
+	return outputStore{r}
+}
 
 func (s outputStore) LastUsedID() uint64 { return s.region.start.lastUsedID() }
 
@@ -74,7 +71,7 @@ func (s outputStore) Read(ctx context.Context, piece snapshot.Chunk) ([]byte, er
 }
 
 func (r *region) retainedOutput() operator.RetainedOutput {
-	if !r.start.Retain {
+	if r.start.Newest == nil {
 		return nil
 	}
 	return func(ctx context.Context, sink string) (items []snapshot.Item, err error) {

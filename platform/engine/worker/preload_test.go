@@ -2,6 +2,7 @@ package worker_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync/atomic"
@@ -88,7 +89,7 @@ func TestPreloadedStateMatchesTheStartingCheckpoint(t *testing.T) {
 						if err := run.Worker.LoadAhead(t.Context(), worker.Next{
 							UID: workertest.UID, Revision: revision, Graph: next, Here: func(int) bool { return true },
 							Newest: func(context.Context) (*snapshot.Manifest, error) { return run.Last, nil },
-						}); err != nil {
+						}); err != nil && !errors.Is(err, snapshot.ErrForgotten) { // a compaction can have started before the revision
 							t.Fatal(err)
 						}
 					}

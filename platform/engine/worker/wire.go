@@ -281,7 +281,7 @@ func (r *region) services() runtime.Services {
 		Spans:       r.job.options.Spans,
 		Watermarks:  r.watermarks,
 		Checkpoints: r.job.control,
-		OutputStore: outputStore{r}, RetainedOutput: r.retainedOutput(), Revision: r.start.Revision, PendingRows: r.start.PendingRows,
+		OutputStore: r.outputStore(), RetainedOutput: r.retainedOutput(), Revision: r.start.Revision,
 		Memory:      r.job.memory,
 		SpillDir:    r.job.options.SpillDir,
 		NewObserver: r.job.options.NewObserver,

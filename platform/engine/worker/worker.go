@@ -172,14 +172,6 @@ type Start struct {
 	// is wide enough. None: all are here.
 	Slots []Peer
 	Self  uint64 // this worker among them
-	// Storage means that the cluster supports spilled output, compaction on workers and objects in volumes.
-	Storage bool
-	// Paged means that the cluster can read segments of version 4.
-	Paged bool
-	// Retain means that the cluster supports retained output. It requires Newest.
-	Retain bool
-	// PendingRows is passed to operators; see operator.Context.
-	PendingRows bool
 	// AwaitPublished is passed to tasks; see runtime.Services.
 	AwaitPublished func(ctx context.Context, checkpoint uint64)
 	// LastUsedID is at least the ID of every committed checkpoint and transaction, and below that of the next checkpoint.

@@ -98,7 +98,6 @@ func (r *workerRun) run() *failure {
 	})
 	defer closeState()
 	defer r.Worker.Close()
-	r.Storage = r.c.Seed%4 > 0 && r.c.Options.Mode != scenario.AdHoc
 	r.WireEncoding, r.Ephemeral = r.c.Options.Wire, r.c.Options.Mode == scenario.AdHoc
 	r.Start()
 	for i, step := range r.c.Steps {

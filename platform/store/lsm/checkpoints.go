@@ -115,10 +115,8 @@ func (t *Tree) Restore(o snapshot.Origin, m *snapshot.Manifest) (*snapshot.Reade
 func (t *Tree) Written(o snapshot.Origin, id snapshot.PartID, epoch uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if id.Paged {
-		t.attach(o, id.Checkpoint)
-		t.written = append(t.written[max(len(t.written)-maxUncommitted, 0):], writtenEpoch{id.Checkpoint, epoch})
-	}
+	t.attach(o, id.Checkpoint)
+	t.written = append(t.written[max(len(t.written)-maxUncommitted, 0):], writtenEpoch{id.Checkpoint, epoch})
 }
 
 // Committed makes a checkpoint the base, in the background.

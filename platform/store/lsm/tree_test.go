@@ -34,7 +34,6 @@ type world struct {
 	dir   *Dir
 	tree  *Tree
 	iter  *Iterator
-	paged bool
 
 	now, barrier model
 	changes      []*snapshot.Segment // of this epoch
@@ -174,7 +173,7 @@ func (c runChanges) Entries() iter.Seq[state.Entry] {
 func (w *world) checkpoint(notify bool) {
 	if w.pending == nil {
 		w.id++
-		id := snapshot.PartID{Pipeline: "p", Checkpoint: w.id, Attempt: 1, Worker: "w", Paged: w.paged, VolumeBits: 17, Logged: w.id%5 == 0}
+		id := snapshot.PartID{Pipeline: "p", Checkpoint: w.id, Attempt: 1, Worker: "w", VolumeBits: 17, Logged: w.id%5 == 0}
 		part, err := snapshot.WritePart(w.Context(), w.store, id, []snapshot.OperatorSnapshot{{Operator: "op", Groups: snapshot.AllGroups(), Keyed: runChanges(w.changes)}})
 		w.must(err)
 		if last := w.committed.Load(); last != nil {
@@ -275,8 +274,8 @@ func (w *world) read() {
 	w.tree.CountLookups(20)
 }
 
-func newWorld(t *testing.T, seed uint64, paged bool) *world {
-	w := &world{T: t, r: rand.New(rand.NewPCG(seed, 0)), store: &flakyStore{Store: memblob.New(memblob.Options{})}, paged: paged}
+func newWorld(t *testing.T, seed uint64) *world {
+	w := &world{T: t, r: rand.New(rand.NewPCG(seed, 0)), store: &flakyStore{Store: memblob.New(memblob.Options{})}}
 	w.dir = &Dir{Path: t.TempDir(), Cache: snapshot.NewCache(256 << 10), Log: slog.New(slog.DiscardHandler), Removing: &sync.WaitGroup{}}
 	w.restart()
 	return w
@@ -284,19 +283,16 @@ func newWorld(t *testing.T, seed uint64, paged bool) *world {
 
 func TestATreeMatchesAMap(t *testing.T) {
 	const steps = 300
-	for name, c := range map[string]struct{ checkpointPercent, pagedFrom int }{
-		"no checkpoints": {0, 0}, "rare checkpoints": {4, 0}, "frequent checkpoints": {35, 0}, "upgrade": {25, steps / 2}, "local copy": {25, 0},
-	} {
+	for name, checkpointPercent := range map[string]int{"no checkpoints": 0, "rare checkpoints": 4, "frequent checkpoints": 35, "local copy": 25} {
 		t.Run(name, func(t *testing.T) {
 			seed := testseed.Next(t)
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, seed, false)
+				w := newWorld(t, seed)
 				w.dir.LocalCopy = name == "local copy"
 				defer w.close()
-				for step := range steps {
-					w.paged = step >= c.pagedFrom
+				for range steps {
 					switch p := w.r.IntN(100); {
-					case p < c.checkpointPercent:
+					case p < checkpointPercent:
 						w.checkpoint(w.r.IntN(3) > 0)
 					case p < 70:
 						w.write(math.Pow(w.r.Float64(), 5))
@@ -315,7 +311,7 @@ func TestATreeMatchesAMap(t *testing.T) {
 
 func TestACommitReplacesOnlyItsOwnRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1, true)
+		w := newWorld(t, 1)
 		defer w.close()
 		w.write(1)
 		w.write(1)
@@ -330,19 +326,20 @@ func TestACommitReplacesOnlyItsOwnRuns(t *testing.T) {
 	})
 }
 
-func TestOnlyABusyTaskCopiesUnpagedSegments(t *testing.T) {
+func TestOnlyABusyTaskCopiesSlowSegments(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1, false)
+		w := newWorld(t, 1)
+		w.dir.LocalCopy = true
 		defer w.close()
 		w.write(1)
 		w.checkpoint(true)
 		w.checkpoint(true)
 		w.restart()
-		for _, lookups := range []int{1, 1000} {
+		for _, lookups := range []int{0, 1000} {
 			w.tree.CountLookups(lookups)
 			time.Sleep(time.Minute)
 			before := w.store.reads.Load()
-			if w.scan(0, -1, worldKeys-1); (w.store.reads.Load() > before) != (lookups == 1) {
+			if w.scan(0, -1, worldKeys-1); (w.store.reads.Load() > before) != (lookups == 0) {
 				t.Errorf("after %d lookups, a scan read the store %d times", lookups, w.store.reads.Load()-before)
 			}
 		}
@@ -351,7 +348,7 @@ func TestOnlyABusyTaskCopiesUnpagedSegments(t *testing.T) {
 
 func TestALocalCopyIsKeptAcrossCheckpoints(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1, true)
+		w := newWorld(t, 1)
 		defer w.close()
 		w.dir.LocalCopy = true
 		w.write(1)
@@ -373,7 +370,7 @@ func TestALocalCopyIsKeptAcrossCheckpoints(t *testing.T) {
 
 func TestALostSegmentOrADamagedRunIsNotAMissingKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, 1, true)
+		w := newWorld(t, 1)
 		defer w.close()
 		w.write(1)
 		w.checkpoint(false)

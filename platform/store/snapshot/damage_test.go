@@ -35,8 +35,8 @@ func (s *noisyNetwork) Get(ctx context.Context, name string, offset, length int6
 
 func TestNoSingleDamagedResponseIsBlamedOnTheCheckpoint(t *testing.T) {
 	entries, ctx := values(8000, 10), t.Context()
-	paged, pagedManifest := writeSegments(t, true, entries, entries[:1500])
-	plain, plainManifest := stored(t, entries)
+	paged, pagedManifest := writeSegments(t, 0, entries, entries[:1500])
+	plain, plainManifest := storedInVersion2(t, entries)
 	readAll := func(o ReaderOptions) func(blob.Store, *Manifest) error {
 		return func(store blob.Store, m *Manifest) error {
 			o.Store, o.Operator, o.Groups, o.Cache = store, "op", AllGroups(), NewCache(0)

@@ -34,14 +34,17 @@ func succeed(t *testing.T, err error) {
 	}
 }
 
-// writeSegments writes one checkpoint per segment.
-func writeSegments(t *testing.T, paged bool, segments ...fixed) (store *requestCounter, m *Manifest) {
+// writeSegments writes one checkpoint per segment. The first old ones have version 2.
+func writeSegments(t *testing.T, old int, segments ...fixed) (store *requestCounter, m *Manifest) {
 	t.Helper()
 	store = &requestCounter{Store: memblob.New(memblob.Options{})}
 	for i, entries := range segments {
-		id := PartID{Pipeline: "p", Checkpoint: uint64(i + 1), Attempt: 1, Worker: "w", Paged: paged, VolumeBits: 15}
+		id := PartID{Pipeline: "p", Checkpoint: uint64(i + 1), Attempt: 1, Worker: "w", VolumeBits: 15}
 		p, err := WritePart(t.Context(), store, id, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: entries}})
 		succeed(t, err)
+		if i < old {
+			replaceWithVersion2(t, store, id, &p.Operators[0].Segments[0], entries)
+		}
 		m, err = BuildManifest(m, Meta{Pipeline: "p", Checkpoint: id.Checkpoint, Attempt: 1}, []*Part{p})
 		succeed(t, err)
 	}
@@ -81,7 +84,7 @@ func TestFilteredReadsMatchAMap(t *testing.T) {
 				segments[n] = append(segments[n], e)
 			}
 		}
-		store, m := writeSegments(t, true, segments...)
+		store, m := writeSegments(t, int(seed), segments...)
 		succeed(t, Verify(t.Context(), store, m))
 		table := openFiltered(t, store, m)
 		for name, read := range map[string]func(loaderFunc) error{
@@ -118,7 +121,7 @@ func TestFiltersSkipSegmentsWithoutTheKey(t *testing.T) {
 	for pair := range slices.Chunk(values(40_000, 10), 2) {
 		present, absent = append(present, pair[0]), append(absent, pair[1])
 	}
-	store, m := writeSegments(t, true, present)
+	store, m := writeSegments(t, 0, present)
 	table := openFiltered(t, store, m)
 	for _, e := range absent {
 		succeed(t, table.Hashes(t.Context(), []uint64{e.Hash}, func(state.Entry) error { return errors.New("unexpected entry") }))
@@ -128,25 +131,9 @@ func TestFiltersSkipSegmentsWithoutTheKey(t *testing.T) {
 	}
 }
 
-func TestSegmentsArePagedOnlyIfAllowed(t *testing.T) {
-	for _, c := range []struct {
-		allowed bool
-		entries int
-		version byte
-	}{{false, 5000, 2}, {true, 1, 4}} {
-		store, m := writeSegments(t, c.allowed, values(c.entries, 1))
-		s := m.Operator("op").Segments[0]
-		b, err := readExtent(t.Context(), store, s.Extent, 0, s.Length)
-		succeed(t, err)
-		if header, footer := b[4], b[len(b)-12]; header != c.version || footer != c.version {
-			t.Errorf("%+v: the header has version %d, and the footer %d", c, header, footer)
-		}
-	}
-}
-
 func TestADamagedFilterIsReported(t *testing.T) {
 	entries := values(2000, 1)
-	store, m := writeSegments(t, true, entries, entries)
+	store, m := writeSegments(t, 0, entries, entries)
 	s := &m.Operator("op").Segments[1]
 	b, err := readExtent(t.Context(), store, s.Extent, 0, s.Length)
 	succeed(t, err)
@@ -182,7 +169,7 @@ func TestStoredFiltersContainTheirKeys(t *testing.T) {
 
 func TestACanceledRestoreIsNotComplete(t *testing.T) {
 	entries := values(40_000, 10)
-	store, m := writeSegments(t, false, entries)
+	store, m := writeSegments(t, 2, entries)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	loaded := 0
@@ -207,7 +194,7 @@ func FuzzDirectory(f *testing.F) {
 }
 
 func FuzzSkipMatchesNext(f *testing.F) {
-	w, _ := newSegmentWriter(io.Discard, segmentVersion)
+	w, _ := newSegmentWriter(io.Discard)
 	for i, e := range values(12, 150) {
 		e.Expires, e.Tombstone = int64(i%2), i == 7
 		if i%4 != 2 {

@@ -15,7 +15,7 @@ func TestCopiesOfDirectoriesCanBeIncompleteOrDamaged(t *testing.T) {
 	r, entries := rand.New(rand.NewPCG(testseed.Next(t), 0)), values(200_000, 1) // the copies take two blocks
 	for _, copied := range []int{0, r.IntN(len(entries)), len(entries)} {
 		var out bytes.Buffer
-		w, err := newSegmentWriter(&out, segmentVersion)
+		w, err := newSegmentWriter(&out)
 		succeed(t, err)
 		w.copies.maxBuffered, w.copies.spillDir = 1, t.TempDir()
 		t.Cleanup(w.copies.close)
@@ -89,7 +89,7 @@ func TestSearchesAfterPrefilterMatchPlainOnes(t *testing.T) {
 			}
 		}
 	}
-	store, m := writeSegments(t, true, segments...)
+	store, m := writeSegments(t, 0, segments...)
 	m.Operators[0].Segments[1].Groups.First = 100 // the age of a segment differs between key groups
 	stack := openFiltered(t, store, m).stack
 	plain, fast := pooledIterator(t.Context(), stack, IteratorOptions{}), pooledIterator(t.Context(), stack, IteratorOptions{})

@@ -38,7 +38,7 @@ func growLists(t *testing.T, seed uint64, keys, lookups int) (segments float64, 
 			changes = append(changes, state.Entry{Hash: hash, State: "list", Key: fmt.Append(nil, hash), Sub: sub, Value: []byte("row")})
 			lengths[hash]++
 		}
-		part, err := WritePart(t.Context(), store, PartID{Pipeline: "uid", Checkpoint: 2 * id, Attempt: 1, Worker: "w", Paged: true},
+		part, err := WritePart(t.Context(), store, PartID{Pipeline: "uid", Checkpoint: 2 * id, Attempt: 1, Worker: "w"},
 			[]OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: changes}})
 		must(err)
 		m, err = BuildManifest(m, Meta{Pipeline: "uid", Checkpoint: 2 * id, Attempt: 1, Kind: Checkpoint}, append(parts, part))
@@ -70,7 +70,7 @@ func growLists(t *testing.T, seed uint64, keys, lookups int) (segments float64, 
 			return chooseFragmented(large, g, fragmented)
 		})
 		if len(merges) > 0 {
-			part, err = RunMerge(t.Context(), store, PartID{Pipeline: "uid", Checkpoint: 2*id + 1, Attempt: 1, Worker: MergeWorker, Paged: true}, merges)
+			part, err = RunMerge(t.Context(), store, PartID{Pipeline: "uid", Checkpoint: 2*id + 1, Attempt: 1, Worker: MergeWorker}, merges)
 			must(err)
 			parts, merged = []*Part{part}, merged+part.Merged[0].Output[0].Entries
 		}

@@ -50,7 +50,7 @@ func readRaw(raw []byte, states []string) (entries int) {
 
 func FuzzSegment(f *testing.F) {
 	var b bytes.Buffer
-	s, _ := newSegmentWriter(&b, segmentVersion)
+	s, _ := newSegmentWriter(&b)
 	for _, e := range values(30, 10) {
 		_ = s.add(&e)
 	}
@@ -60,7 +60,7 @@ func FuzzSegment(f *testing.F) {
 }
 
 func FuzzBlock(f *testing.F) {
-	w, _ := newSegmentWriter(&bytes.Buffer{}, segmentVersion)
+	w, _ := newSegmentWriter(&bytes.Buffer{})
 	w.encode(&state.Entry{State: "v", Key: []byte("k"), Sub: []byte{}, Value: []byte("v"), Expires: 1})
 	f.Add(w.raw.b)
 	f.Fuzz(func(t *testing.T, raw []byte) {

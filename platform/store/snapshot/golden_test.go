@@ -211,7 +211,7 @@ func makeGolden(t *testing.T, dir string) {
 		} else {
 			snap.Items = append(snap.Items, Item{Kind: KindTransaction, Key: "sink/0", Data: files.Chunks})
 		}
-		p, err := WritePart(context.Background(), store, PartID{Pipeline: "golden", Checkpoint: uint64(i + 1), Attempt: 1, Worker: "worker", Paged: true}, []OperatorSnapshot{snap})
+		p, err := WritePart(context.Background(), store, PartID{Pipeline: "golden", Checkpoint: uint64(i + 1), Attempt: 1, Worker: "worker"}, []OperatorSnapshot{snap})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,8 +20,6 @@ type PartID struct {
 	VolumeBits int
 	// Logged stores the part's object in the checkpoint log if it fits there. It is not encoded either.
 	Logged bool
-	// Paged allows segment version 4. It is not encoded either.
-	Paged bool
 	// Local means that the store is a directory, where writing a byte costs less than compressing it. It is not encoded either.
 	Local bool
 	// SpillDir is the directory for temporary files, or empty for the system's. It is not encoded either.

@@ -152,7 +152,7 @@ type TemporaryWriter struct{ segment *segmentWriter }
 
 // NewTemporaryWriter starts a segment.
 func NewTemporaryWriter(to io.Writer) (TemporaryWriter, error) {
-	s, err := newSegmentWriter(to, segmentVersion)
+	s, err := newSegmentWriter(to)
 	s.temporary = true
 	return TemporaryWriter{s}, err
 }

@@ -99,7 +99,7 @@ func hashOfLine(l string) (hash uint64, t state.Timer) {
 
 func TestAHashIsFoundWithoutReadingMoreThanItsBlock(t *testing.T) {
 	all := values(20_000, 100)
-	store, m := stored(t, all)
+	store, m := storedInVersion2(t, all)
 	r, err := OpenReader(t.Context(), store, m, "op", AllGroups())
 	if err != nil {
 		t.Fatal(err)
@@ -155,7 +155,7 @@ func TestKeysOfOneHashOverManyBlocksAreFoundTogether(t *testing.T) {
 
 func TestAReaderNamesDamageAndWhatIsMissing(t *testing.T) {
 	all := values(3000, 40)
-	store, m := stored(t, all)
+	store, m := storedInVersion2(t, all)
 	ref := m.Operator("op").Segments[0]
 	good, err := blob.ReadRange(t.Context(), store, ref.Object, 0, -1)
 	if err != nil {
@@ -293,7 +293,7 @@ func TestTimersOfVersionOneAreTakenFromTheTask(t *testing.T) {
 func FuzzIndex(f *testing.F) {
 	for _, seg := range []fixed{values(30, 10), {{State: state.TimerState, Key: []byte("k"), Sub: state.AppendTimerSub(nil, state.Timer{Kind: 1, Time: 9})}}} {
 		var b bytes.Buffer
-		s, _ := newSegmentWriter(&b, segmentVersion)
+		s, _ := newSegmentWriter(&b)
 		for _, e := range seg {
 			if err := s.add(&e); err != nil {
 				f.Fatal(err)

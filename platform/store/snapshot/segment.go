@@ -41,7 +41,6 @@ const (
 	segmentMagic   = "WSEG"
 	footerMagic    = "GESW"
 	segmentVersion = 4
-	plainVersion   = 2 // without directories; all releases read it
 	headerBytes    = 8
 	footerBytes    = 36
 	blockHead      = 9

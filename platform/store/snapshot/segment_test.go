@@ -89,7 +89,7 @@ func TestARangeOfKeyGroupsIsReadWithoutTheRest(t *testing.T) {
 func TestLargeLocalCheckpointsLeaveCompressionToCompaction(t *testing.T) {
 	all, store := values(100_000, 16), memblob.New(memblob.Options{})
 	write := func(local bool) *Manifest {
-		id := PartID{Pipeline: "p", Checkpoint: 1, Attempt: 1, Worker: "w", Paged: true, Local: local}
+		id := PartID{Pipeline: "p", Checkpoint: 1, Attempt: 1, Worker: "w", Local: local}
 		p, err := WritePart(t.Context(), store, id, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: all}})
 		if err != nil {
 			t.Fatal(err)
@@ -104,7 +104,7 @@ func TestLargeLocalCheckpointsLeaveCompressionToCompaction(t *testing.T) {
 	if local[0].Length < remote[0].Length*5/4 {
 		t.Errorf("the segment has %d bytes in a directory and %d in a bucket", local[0].Length, remote[0].Length)
 	}
-	id := PartID{Pipeline: "p", Checkpoint: 2, Attempt: 1, Worker: MergeWorker, Paged: true, Local: true}
+	id := PartID{Pipeline: "p", Checkpoint: 2, Attempt: 1, Worker: MergeWorker, Local: true}
 	p, err := RunMerge(t.Context(), store, id, []Merge{{Operator: "op", Groups: AllGroups(), Inputs: local}})
 	if err != nil {
 		t.Fatal(err)
@@ -140,7 +140,7 @@ func TestEveryWrongByteIsFoundAndNamed(t *testing.T) {
 }
 
 func TestDamageInABlockNamesFileOperatorAndBlock(t *testing.T) {
-	store, m := stored(t, values(3000, 40))
+	store, m := storedInVersion2(t, values(3000, 40))
 	ref := m.Operator("op").Segments[0]
 	index, err := readIndex(t.Context(), store, "op", ref)
 	if err != nil {

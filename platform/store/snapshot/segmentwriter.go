@@ -32,7 +32,6 @@ type segmentWriter struct {
 	raw    encoder
 	stored []byte // the closed pages of the open block
 
-	version uint16
 	// temporary segments are neither compressed nor restored, so their index omits the timers.
 	temporary bool
 	// cheapWrites selects lightCompression after the first compressedBytes.
@@ -54,11 +53,11 @@ type segmentWriter struct {
 	uncompressed int // how many more pages are stored without trying to compress them
 }
 
-func newSegmentWriter(w io.Writer, version uint16) (*segmentWriter, error) {
-	s := &segmentWriter{w: w, version: version, begun: time.Now()}
+func newSegmentWriter(w io.Writer) (*segmentWriter, error) {
+	s := &segmentWriter{w: w, begun: time.Now()}
 	var h encoder
 	h.b = append(h.b, segmentMagic...)
-	h.u16(version)
+	h.u16(segmentVersion)
 	h.u16(0)
 	return s, s.write(h.b)
 }
@@ -84,9 +83,7 @@ func (s *segmentWriter) add(e *state.Entry) error {
 			return fmt.Errorf("cannot write key %x to the segment: %w", e.Key, err)
 		}
 	}
-	if s.version == segmentVersion {
-		s.directory.addEntry(e.Hash, len(s.raw.b) == 0)
-	}
+	s.directory.addEntry(e.Hash, len(s.raw.b) == 0)
 	s.encode(e)
 	s.count++
 	s.info.entries++
@@ -95,17 +92,14 @@ func (s *segmentWriter) add(e *state.Entry) error {
 	if s.pageEntries++; !s.pageIsFull() {
 		return nil
 	}
-	if s.closePage(); s.version == plainVersion || s.rawBytes >= pagedBlockBytes || len(s.directory.hashes) >= maxBlockHashes {
+	if s.closePage(); s.rawBytes >= pagedBlockBytes || len(s.directory.hashes) >= maxBlockHashes {
 		return s.closeBlock()
 	}
 	return nil
 }
 
 func (s *segmentWriter) pageIsFull() bool {
-	switch {
-	case s.version == plainVersion:
-		return len(s.raw.b) >= blockBytes
-	case s.pageEntries < minPageEntries:
+	if s.pageEntries < minPageEntries {
 		return len(s.raw.b) >= sparsePageBytes
 	}
 	return len(s.raw.b) >= pageBytes
@@ -226,9 +220,7 @@ func (s *segmentWriter) closePage() {
 	}
 	s.stored = s.stored[:begin+blockHead+length]
 	sealPage(s.stored[begin:], len(raw), codec)
-	if s.version == segmentVersion {
-		s.directory.addPage(s.info.lastHash, len(s.stored))
-	}
+	s.directory.addPage(s.info.lastHash, len(s.stored))
 	s.rawBytes, s.raw.b, s.pageEntries = s.rawBytes+len(raw), raw[:0], 0
 }
 
@@ -241,11 +233,8 @@ func sealPage(page []byte, rawBytes int, codec byte) {
 
 // closeBlock adds the closed pages to the index as one block, and writes it.
 func (s *segmentWriter) closeBlock() error {
-	var head []byte
-	if s.version == segmentVersion {
-		head = s.directory.finish()
-		s.copies.add(head)
-	}
+	head := s.directory.finish()
+	s.copies.add(head)
 	return s.writeBlock(head, s.stored)
 }
 
@@ -255,12 +244,10 @@ func (s *segmentWriter) writeBlock(head, pages []byte) error {
 	s.blocks.uvarint(uint64(len(head) + len(pages)))
 	s.blocks.uvarint(uint64(s.count))
 	s.timers.encodeTo(&s.blocks)
-	if s.version == segmentVersion {
-		s.blocks.uvarint(uint64(len(head)))
-		s.blocks.uvarint(uint64(s.rawBytes))
-		if err := s.write(head); err != nil {
-			return err
-		}
+	s.blocks.uvarint(uint64(len(head)))
+	s.blocks.uvarint(uint64(s.rawBytes))
+	if err := s.write(head); err != nil {
+		return err
 	}
 	s.info.blockCount++
 	s.stored, s.rawBytes, s.count = s.stored[:0], 0, 0
@@ -295,7 +282,7 @@ func (s *segmentWriter) close() (segmentInfo, error) {
 	footer.u32(uint32(len(index.b)))
 	footer.u32(checksum(index.b))
 	footer.u64(uint64(s.info.entries))
-	footer.u16(s.version)
+	footer.u16(segmentVersion)
 	footer.u16(0)
 	footer.u32(checksum(footer.b))
 	footer.b = append(footer.b, footerMagic...)

@@ -18,7 +18,7 @@ type Roots struct {
 	Kept      []*Manifest // checkpoints and savepoints, also other pipelines' that name this one's objects
 	KeptNames []string    // of the manifests themselves
 	Live      []uint64    // attempts
-	InFlight  []uint64    // IDs of the controller's compactions; the newest manifest lists those of workers
+	InFlight  []uint64    // IDs of compactions in addition to those that the newest manifest lists
 }
 
 // PlanSweep says which of the objects to delete: those of this pipeline whose id

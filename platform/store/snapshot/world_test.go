@@ -222,7 +222,7 @@ func (w *world) writePart(worker int) (*Part, error) {
 	if len(mine) == 0 {
 		return nil, nil
 	}
-	p, err := WritePart(w.t.Context(), w.store, PartID{Pipeline: "uid", Checkpoint: id, Attempt: w.attempt, Worker: fmt.Sprint("worker", worker), Paged: id%2 == 0}, snaps)
+	p, err := WritePart(w.t.Context(), w.store, PartID{Pipeline: "uid", Checkpoint: id, Attempt: w.attempt, Worker: fmt.Sprint("worker", worker)}, snaps)
 	if err != nil {
 		return nil, err
 	}
@@ -286,7 +286,7 @@ func (w *world) runMerge() {
 		return
 	}
 	w.mergeID = w.nextID()
-	p, err := RunMerge(w.t.Context(), w.store, PartID{Pipeline: "uid", Checkpoint: w.mergeID, Attempt: w.attempt, Worker: "worker0", Paged: true}, merges)
+	p, err := RunMerge(w.t.Context(), w.store, PartID{Pipeline: "uid", Checkpoint: w.mergeID, Attempt: w.attempt, Worker: "worker0"}, merges)
 	if err != nil {
 		w.injected(err)
 		return

@@ -139,7 +139,7 @@ func (w *objectWriter) keyed(id PartID, changes state.Frozen, groups Groups) ([]
 		return nil, err
 	}
 	defer sw.copies.close()
-	sw.cheapWrites = id.Local && id.Paged
+	sw.cheapWrites = id.Local
 	for e := range changes.Entries() {
 		if err := sw.add(&e); err != nil {
 			return nil, err
@@ -206,10 +206,7 @@ func (w *objectWriter) Write(b []byte) (int, error) {
 
 // segment starts a segment. The caller must close its copies.
 func (w *objectWriter) segment(id PartID) (*segmentWriter, error) {
-	if !id.Paged {
-		return newSegmentWriter(w, plainVersion)
-	}
-	s, err := newSegmentWriter(w, segmentVersion)
+	s, err := newSegmentWriter(w)
 	s.copies = directoryCopies{enabled: !id.Local, maxBuffered: maxBufferedCopyBlocks, spillDir: id.SpillDir}
 	return s, err
 }

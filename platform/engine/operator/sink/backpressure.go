@@ -1,7 +1,6 @@
 package sink
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -15,8 +14,6 @@ const (
 	maxBufferBytes = 128 << 20
 	// bufferShare is the ratio of the memory that the operator could reserve to its buffer limit.
 	bufferShare = 8
-	// maxUnspillableBytes applies while the cluster has processes that do not support spilled output.
-	maxUnspillableBytes = 512 << 20
 	// chargeStep is the granularity of memory accounting, which takes a process-wide lock.
 	chargeStep = 256 << 10
 )
@@ -87,17 +84,12 @@ func (o *Operator) regulate(rows int) error {
 	if epoch >= limit-limit/4 {
 		o.ctx.Checkpoints.SetPause(&o.paused, true)
 	}
-	switch {
-	case buffered < limit:
-	case o.canSpill():
-		o.spilledSize += buffered
-		defer o.charge(0)
-		return o.spill()
-	case buffered > maxUnspillableBytes:
-		return fmt.Errorf("%w: more than %d MiB of output is buffered for one checkpoint, and spilling is not yet enabled in this cluster; "+
-			"upgrade all controllers and workers", connector.ErrPermanent, maxUnspillableBytes>>20)
+	if buffered < limit || o.ctx.OutputStore == nil { // the memory account limits a job without checkpoints
+		return nil
 	}
-	return nil
+	o.spilledSize += buffered
+	defer o.charge(0)
+	return o.spill()
 }
 
 // beginEpoch resets the accounting after a barrier. The committer accounts for prepared output. The lock is held.
@@ -107,8 +99,6 @@ func (o *Operator) beginEpoch(barrier uint64) {
 	o.charge(0)
 	o.ctx.Checkpoints.SetPause(&o.paused, false)
 }
-
-func (o *Operator) canSpill() bool { return o.ctx.OutputStore != nil && o.ctx.OutputStore.Writable() }
 
 func (o *Operator) charge(bytes int) {
 	if bytes != o.charged {

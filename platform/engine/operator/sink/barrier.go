@@ -70,7 +70,7 @@ func (o *Operator) snapshot(b element.Barrier, e *epoch, w connector.WriterID) (
 	if err != nil {
 		return s, err
 	}
-	output := encodeAll(carried, o.canSpill())
+	output := encodeAll(carried)
 	s.Items, err = makeItems(w, output, o.writer.State())
 	if s.Items = append(s.Items, marks...); err != nil || o.retention == nil {
 		return s, err

@@ -183,7 +183,7 @@ func TestReleasedWorkersDoNotMistakeDeadLettersForOutput(t *testing.T) {
 		return connector.Transaction{Writer: connector.WriterID{Pipeline: "p", Sink: sink, Task: 2}, Checkpoint: 7, Chunks: [][]byte{[]byte(sink)}}
 	}
 	txns := []connector.Transaction{txn("out"), txn("out" + lettersSuffix)}
-	items, err := makeItems(txns[0].Writer, encodeAll(txns, false), nil)
+	items, err := makeItems(txns[0].Writer, encodeAll(txns), nil)
 	if err != nil || len(items) != 2 {
 		t.Fatalf("%d items, %v", len(items), err)
 	}

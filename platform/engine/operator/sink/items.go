@@ -103,7 +103,7 @@ type encoded struct {
 	marks   []connector.Mark
 }
 
-func encodeAll(txns []connector.Transaction, canPack bool) []encoded {
+func encodeAll(txns []connector.Transaction) []encoded {
 	all := make([]encoded, len(txns))
 	for i, t := range txns {
 		e := encoded{header: txnHeader{Writer: t.Writer, Checkpoint: t.Checkpoint, Meta: t.Meta, Chunks: len(t.Chunks)}, marks: t.Marks}
@@ -111,7 +111,7 @@ func encodeAll(txns []connector.Transaction, canPack bool) []encoded {
 		switch s, spilled := t.Spilled.(*spilledOutput); {
 		case spilled:
 			e.header.Chunks, e.header.Spilled, e.spilled = s.chunks, true, s.pieces
-		case canPack && len(t.Chunks) > maxUnpacked && sizeOf(t)/int64(len(t.Chunks)) < smallChunkBytes:
+		case len(t.Chunks) > maxUnpacked && sizeOf(t)/int64(len(t.Chunks)) < smallChunkBytes:
 			for piece := range pack(t.Chunks) {
 				e.parts = append(e.parts, bytes.Clone(piece))
 			}

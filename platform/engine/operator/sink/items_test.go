@@ -21,7 +21,7 @@ func TestOutputOfAnySizeIsRestoredFromACheckpoint(t *testing.T) {
 		{Writer: id, Checkpoint: 3, Chunks: [][]byte{text[:2]}},
 	}
 	for _, state := range [][]byte{nil, text[:4], text} {
-		items, err := makeItems(id, encodeAll(txns, false), state)
+		items, err := makeItems(id, encodeAll(txns), state)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -40,7 +40,7 @@ func TestOutputOfAnySizeIsRestoredFromACheckpoint(t *testing.T) {
 			t.Errorf("the state %q is %q", state, states)
 		}
 	}
-	if items, err := makeItems(id, encodeAll(txns[1:2], false), nil); err == nil {
+	if items, err := makeItems(id, encodeAll(txns[1:2]), nil); err == nil {
 		items[0].Data = items[0].Data[:4]
 		if _, _, err := readItems(items, 1, 2, nil); err == nil {
 			t.Error("a transaction that is cut is taken")

@@ -34,7 +34,7 @@ type pendingRows struct {
 
 func (o *Operator) openPending() error {
 	retrier, ok := o.sink.(connector.PendingRetrier)
-	if !ok || !o.ctx.PendingRows || o.ctx.Task != 0 {
+	if !ok || o.ctx.Ephemeral || o.ctx.Task != 0 {
 		return nil
 	}
 	supported, err := retrier.OwnPending(o.background, o.ctx.Pipeline, o.ctx.RestoredFrom == 0)

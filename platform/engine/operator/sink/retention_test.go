@@ -413,7 +413,7 @@ func TestRetainedOutputExpiresOnlyWhileTheDestinationIsAvailable(t *testing.T) {
 }
 
 func FuzzRetainedFrames(f *testing.F) {
-	frame, _ := encodeAll([]connector.Transaction{{Checkpoint: 1, Chunks: [][]byte{{1, 2}, {3}}}}, true)[0].frame(nil)
+	frame, _ := encodeAll([]connector.Transaction{{Checkpoint: 1, Chunks: [][]byte{{1, 2}, {3}}}})[0].frame(nil)
 	f.Add(slices.Concat(frame...))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		all, _ := decodeFrames(b)

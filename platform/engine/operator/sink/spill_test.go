@@ -39,7 +39,6 @@ func newMemoryOutput() *memoryOutput {
 	return &memoryOutput{blobs: memblob.New(memblob.Options{}), volumeBits: 12}
 }
 
-func (*memoryOutput) Writable() bool       { return true }
 func (m *memoryOutput) LastUsedID() uint64 { return m.claimed.Load() }
 
 func (m *memoryOutput) Write(ctx context.Context, id uint64, pieces iter.Seq[[]byte]) ([]snapshot.Chunk, error) {
@@ -173,7 +172,7 @@ func TestManySmallChunksArePacked(t *testing.T) {
 	for i := range 2000 {
 		txn.Chunks = append(txn.Chunks, bytes.Repeat([]byte{byte(i)}, 1+i%17))
 	}
-	items, err := makeItems(id, encodeAll([]connector.Transaction{txn}, true), nil)
+	items, err := makeItems(id, encodeAll([]connector.Transaction{txn}), nil)
 	if err != nil || len(items) != 1 || len(items[0].Data) != 3 {
 		t.Fatalf("want a header and two pieces; %d items, %v", len(items), err)
 	}

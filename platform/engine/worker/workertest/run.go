@@ -32,8 +32,6 @@ type Run struct {
 	WireEncoding bool
 	// Ephemeral runs the job without checkpoints, like an ad hoc query. Set it before Start.
 	Ephemeral bool
-	// Storage lets the worker compact segments and read them in place. Set it before Start.
-	Storage bool
 
 	Worker *worker.Worker
 	Blobs  blob.Store
@@ -41,9 +39,10 @@ type Run struct {
 	// NewState opens backends; arenas unless it is set before Start.
 	NewState func(state.Options) (state.Backend, error)
 
-	t     testing.TB
-	graph *jobgraph.Graph
-	next  uint64 // checkpoint id
+	t       testing.TB
+	graph   *jobgraph.Graph
+	next    uint64 // checkpoint id
+	running uint64 // the revision of the attempt
 
 	Attempt  uint64
 	Revision uint64
@@ -101,7 +100,7 @@ func (r *Run) Start() {
 
 // Restart begins the next attempt with some regions only; the others run on.
 func (r *Run) Restart(regions ...int) error {
-	r.Attempt++
+	r.Attempt, r.running = r.Attempt+1, r.Revision
 	for _, region := range regions {
 		r.Regions[region] = r.Attempt
 	}
@@ -109,9 +108,7 @@ func (r *Run) Restart(regions ...int) error {
 	r.seen = Heard{Acks: map[uint64]worker.Ack{}}
 	r.mu.Unlock()
 	s := worker.Start{Pipeline: "test", UID: UID, Attempt: r.Attempt, Revision: r.Revision, Regions: slices.Clone(r.Regions), Graph: r.graph, Manifest: r.Last, Published: r.LastSeen, Ephemeral: r.Ephemeral, Bounded: r.Ephemeral}
-	if r.Storage {
-		s.Storage, s.Paged, s.LastUsedID = true, true, r.next
-	}
+	s.LastUsedID = r.next
 	if r.Last != nil {
 		s.RestoredFrom = r.Last.Meta.Checkpoint
 	}
@@ -170,7 +167,7 @@ func (r *Run) Notice() {
 	r.Worker.Committed(UID, r.Attempt, r.Last.Meta.Checkpoint)
 	r.Worker.Durable(UID, r.Attempt, r.Last.Meta.Checkpoint)
 	if j, m := r.Worker.Job(UID), r.Last; j != nil {
-		j.Compact(worker.Compaction{Attempt: r.Attempt, ReadManifest: func(context.Context) (*snapshot.Manifest, error) { return m, nil }})
+		j.Compact(worker.Compaction{Attempt: r.Attempt, KeepOldest: r.Revision != r.running, ReadManifest: func(context.Context) (*snapshot.Manifest, error) { return m, nil }})
 	}
 }
 

@@ -148,7 +148,7 @@ func (p *panePipeline) commit() {
 			Operator: "op", Task: i, Groups: task.groups, Keyed: changes, Items: []snapshot.Item{snapshot.PaneFloorItem("w", task.Floor(), starts)},
 		})
 	}
-	id := snapshot.PartID{Pipeline: "p", Checkpoint: p.id, Attempt: p.attempt, Worker: "w", Paged: true}
+	id := snapshot.PartID{Pipeline: "p", Checkpoint: p.id, Attempt: p.attempt, Worker: "w"}
 	part, err := snapshot.WritePart(ctx, p.store, id, snapshots)
 	must(err)
 	if id.Worker = snapshot.MergeWorker; p.last != nil {

@@ -42,7 +42,7 @@ func newPipeline(t *testing.T) *pipeline {
 
 func (p *pipeline) commit(f state.Frozen) {
 	p.id++
-	id := snapshot.PartID{Pipeline: "p", Checkpoint: p.id, Attempt: 1, Worker: "w", Paged: true}
+	id := snapshot.PartID{Pipeline: "p", Checkpoint: p.id, Attempt: 1, Worker: "w"}
 	part, err := snapshot.WritePart(p.t.Context(), p.origin.Store, id, []snapshot.OperatorSnapshot{
 		{Operator: "op", Groups: p.origin.Groups, Keyed: f, Timers: &snapshot.NextTimers{Event: math.MinInt64, Processing: math.MinInt64}}})
 	check(err)

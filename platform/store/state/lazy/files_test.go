@@ -200,9 +200,9 @@ func TestOnlyPiecesWithTimersThatAreDueAreLoaded(t *testing.T) {
 		if due := b.Due(kind, first-1, 100, nil); len(due) != 0 || b.left != all {
 			t.Errorf("before the first: %d due, %d pieces loaded", len(due), all-b.left)
 		}
-		due := b.Due(kind, first+9000, 100, nil) // those of entries 500 to 9500
-		if len(due) != 10 || all-b.left > 20 {   // a block may lie in two pieces
-			t.Errorf("%d due, want 10; %d pieces loaded", len(due), all-b.left)
+		due := b.Due(kind, first+9000, 100, nil)  // those of entries 500 to 9500
+		if len(due) != 10 || all-b.left > all/2 { // half of the timers are due
+			t.Errorf("%d due, want 10; %d of %d pieces loaded", len(due), all-b.left, all)
 		}
 		for _, f := range due {
 			if key, _ := b.Key(f.Slot); timers[string(key)] != f.Timer.Time {

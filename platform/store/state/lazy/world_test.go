@@ -194,7 +194,7 @@ func (w *world) checkpoint() {
 		defer frozen.Release()
 		snaps = append(snaps, snapshot.OperatorSnapshot{Operator: "op", Task: i, Groups: task.groups, Keyed: frozen, Timers: &timers})
 	}
-	p, err := snapshot.WritePart(w.t.Context(), w.store, snapshot.PartID{Pipeline: "p", Checkpoint: w.ids, Attempt: w.attempt, Worker: "w", Paged: true}, snaps)
+	p, err := snapshot.WritePart(w.t.Context(), w.store, snapshot.PartID{Pipeline: "p", Checkpoint: w.ids, Attempt: w.attempt, Worker: "w"}, snaps)
 	must(w.t, err)
 	if w.lost = append(w.lost, p); w.r.IntN(5) == 0 {
 		return // the commit fails: the part goes into the next manifest
@@ -225,7 +225,7 @@ func (w *world) merge() {
 		w.ids++
 		var err error
 		w.mergeID = w.ids
-		w.merged, err = snapshot.RunMerge(w.t.Context(), w.store, snapshot.PartID{Pipeline: "p", Checkpoint: w.ids, Attempt: w.attempt, Worker: "w", Paged: true}, merges)
+		w.merged, err = snapshot.RunMerge(w.t.Context(), w.store, snapshot.PartID{Pipeline: "p", Checkpoint: w.ids, Attempt: w.attempt, Worker: "w"}, merges)
 		must(w.t, err)
 		w.counts["merges"]++
 	}
