@@ -61,7 +61,7 @@ func (a address) terminate(h *handler) error {
 // cancel interrupts the handler's current steps, or else its next ones. A paused handler issues its failed steps again,
 // which are then canceled. Its completed steps stay completed, because they can be its compensation.
 func (a address) cancel(h *handler) error {
-	if h.Recoverable && h.Canceled {
+	if h.protocol().cancelsByCall() && h.Canceled {
 		return nil // its compensation must not be interrupted
 	}
 	for _, s := range h.Journal.Steps {
@@ -77,20 +77,14 @@ func (a address) cancel(h *handler) error {
 	return a.resume(h)
 }
 
-// interrupt delivers a cancellation to the pending steps. Before ABI 1.6, it spares requests.
-func (a address) interrupt(h *handler) (err error) {
+// interrupt delivers a cancellation to the pending steps.
+func (a address) interrupt(h *handler) error {
 	for _, s := range h.Journal.Steps {
-		switch {
-		case !s.Pending || !h.Recoverable && s.Kind == replay.StepEndpoint:
+		if !s.Pending {
 			continue
-		case !h.Recoverable:
-			err = a.complete(h, s, canceled(s, ""), nil)
-		case s.Kind == replay.StepEndpoint:
-			err = a.cancelRequest(h, s)
-		default:
-			err = a.cancelWait(h, s)
 		}
-		if h.Interrupt = false; err != nil {
+		delivered, err := h.protocol().interrupt(a, h, s)
+		if h.Interrupt = h.Interrupt && !delivered; err != nil {
 			return err
 		}
 	}
@@ -122,7 +116,7 @@ func (a address) cancelCallees(h *handler, steps []*replay.Step) error {
 // cancelCallee cancels the handler that a call to a workflow has started, unless it has replied.
 func (a address) cancelCallee(h *handler, s *replay.Step) error {
 	callee, invalid := functions.ParseAddress(s.Callee)
-	if cancels := invalid == nil && h.Recoverable && slices.Contains(a.w.options.Workflows, callee.Type); !cancels {
+	if cancels := invalid == nil && h.protocol().cancelsByCall() && slices.Contains(a.w.options.Workflows, callee.Type); !cancels {
 		return nil
 	}
 	if err := a.loadHeader(h); err != nil {
@@ -150,7 +144,7 @@ func (a address) cancelCall(h *handler, m *message) error {
 	if err := a.loadHeader(h); err != nil {
 		return err
 	}
-	if h.message.Caller == m.Caller && h.Recoverable {
+	if h.message.Caller == m.Caller && h.protocol().cancelsByCall() {
 		return a.cancel(h)
 	}
 	return a.withdraw(m)

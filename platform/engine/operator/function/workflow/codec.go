@@ -32,7 +32,7 @@ func decodeCompact(stored []byte, v any) error {
 	return codec.NewDecoderBytes(stored, compactFormat).Decode(v)
 }
 
-// The journal of a recoverable handler is stored in pages, so that a step rewrites only its own. The first page is part of
+// The journal of an incremental protocol is stored in pages, so that a step rewrites only its own. The first page is part of
 // the handler's record.
 const (
 	stepsPerPage   = 16
@@ -54,7 +54,7 @@ func (h *handler) page(page int) *journalPage {
 
 // touch marks a page as changed.
 func (h *handler) touch(page int) {
-	if h.Recoverable && page > 0 {
+	if h.protocol().incremental() && page > 0 {
 		put(&h.dirtyPages, page, true)
 		h.Pages = max(h.Pages, page)
 	}
@@ -86,7 +86,7 @@ func isJSONRecord(stored []byte) bool { return bytes.HasPrefix(stored, []byte("{
 func (h *handler) encode() []byte {
 	stored, j := *h, *h.Journal
 	stored.Journal, j.Module = &j, ""
-	if first := h.page(0); h.Recoverable {
+	if first := h.page(0); h.protocol().incremental() {
 		j.Steps, j.Sent = first.Steps, first.Sent
 	}
 	return encodeCompact(&stored)

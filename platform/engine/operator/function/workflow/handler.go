@@ -17,7 +17,7 @@ type handler struct {
 	// Canceled is set by a cancellation. Interrupt stays set until a step has failed because of it.
 	Canceled  bool `json:"canceled,omitempty"`
 	Interrupt bool `json:"interrupt,omitempty"`
-	// Recoverable is set if the handler has started on a module of ABI 1.6 or later. Only then are the next fields used.
+	// Recoverable selects completionProtocol, which alone uses the next fields.
 	Recoverable bool `json:"recoverable,omitempty"`
 	Round       int  `json:"round,omitempty"`     // the last step that started while no call or request was pending
 	Restarts    int  `json:"restarts,omitempty"`  // from a step
@@ -50,25 +50,14 @@ const (
 )
 
 func (h *handler) long() bool {
-	return h.Recoverable && (len(h.Journal.Steps) >= longFromSteps || h.took >= longFromTime)
+	return h.protocol().incremental() && (len(h.Journal.Steps) >= longFromSteps || h.took >= longFromTime)
 }
 
 // blocked reports whether the handler must not run. A compensation must not overtake a request that is being canceled.
 func (h *handler) blocked() bool { return h.status.Failure != "" || h.pending.canceling > 0 }
 
 // behind reports whether the handler has something to react to.
-func (h *handler) behind() bool {
-	switch j := h.Journal; {
-	case !h.Recoverable:
-		return h.pending.total == 0
-	case j.ID == nil || h.Rerun:
-		return true
-	case h.Returned:
-		return h.pending.requests == 0
-	default:
-		return j.Delivered < j.Completed
-	}
-}
+func (h *handler) behind() bool { return h.protocol().behind(h) }
 
 // waiting reports whether the handler can run and has received all completions. Only then can a step consume a
 // signal or a cancellation, because the handler could otherwise withdraw that step first.

@@ -13,21 +13,7 @@ import (
 
 // pauses reports whether a failure keeps the handler. A handler without steps has no progress to keep.
 func (a address) pauses(h *handler) bool {
-	return h.Recoverable && (h.Journal.ID != nil || h.Continued) && !a.w.options.DiscardFailed && a.w.durable()
-}
-
-// fail handles the failure of a handler, and returns the handler to continue with.
-func (a address) fail(h *handler, failure string) (*handler, error) {
-	switch {
-	case h.Recoverable && h.endsCanceled(failure):
-		if deferred, err := a.deferCancellation(h); deferred || err != nil {
-			return h, err
-		}
-		return a.discard(h, functions.WorkflowCanceled, functions.CanceledReason+": "+failure, true)
-	case a.pauses(h):
-		return h, cmp.Or(a.w.guest.Evict(h.Journal), a.pause(h, failure))
-	}
-	return a.discard(h, functions.WorkflowFailed, failure, h.Canceled)
+	return (h.Journal.ID != nil || h.Continued) && !a.w.options.DiscardFailed && a.w.durable()
 }
 
 // discard makes a handler's message a dead letter, and returns the handler to continue with.
@@ -93,7 +79,7 @@ func (a address) retry(h *handler, r functions.WorkflowRetry) error {
 	}
 	if r.LatestCode {
 		latest := a.newHandler(&message{})
-		if !latest.Recoverable {
+		if latest.protocol() != h.protocol() {
 			h.status.Failure = "the current module was built with an earlier SDK, so it cannot continue this handler"
 			return a.storeStatus(h)
 		}

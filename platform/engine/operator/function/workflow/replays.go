@@ -40,7 +40,7 @@ func (a address) defers(h *handler, calls int) bool {
 	switch replays := h.long() && !w.guest.Resident(h.Journal); {
 	case q.queued[a.id]:
 		return true
-	case !h.Recoverable || calls == 0 && (!replays || q.current == a.id):
+	case !h.protocol().incremental() || calls == 0 && (!replays || q.current == a.id):
 		return false
 	case w.sliceEnded() || replays && len(q.queued) > 0:
 		q.pushBack(a.id)

@@ -16,8 +16,8 @@ const (
 	// MaxQueuedRequests is the length of an endpoint's queue in one task. Further requests are spilled: they exist only in
 	// keyed state, with a timer at which they try to enter the queue.
 	MaxQueuedRequests = 20_000
-	// MaxPendingRequests is the number of requests per task at which the sources pause. Only handlers of ABI 1.5 reach it,
-	// because earlier releases cannot read a spilled request.
+	// MaxPendingRequests is the number of requests per task at which the sources pause. Only a protocol that is not
+	// incremental reaches it, because it spills no requests.
 	MaxPendingRequests = 500_000
 )
 
@@ -151,7 +151,7 @@ func (a address) startRequest(h *handler, s *replay.Step, request *replay.Reques
 func (a address) queueRequest(h *handler, s *replay.Step, request *replay.Request) {
 	r, ctx := &a.w.requests, a.w.ctx
 	q := r.queueOf(request.Endpoint)
-	if h.Recoverable && q.length >= min(MaxQueuedRequests, MaxPendingRequests/(len(a.w.function.Endpoints)+1)) {
+	if h.protocol().incremental() && q.length >= min(MaxQueuedRequests, MaxPendingRequests/(len(a.w.function.Endpoints)+1)) {
 		spacing := laterSpillSpacing
 		if s.Due == 0 {
 			spacing = firstSpillSpacing

@@ -59,7 +59,7 @@ func (a address) offerSignal(h *handler) error {
 
 // invalidSignal returns the step whose signal a request rejects, or nil.
 func (h *handler) invalidSignal(r *replay.Request) *replay.Step {
-	if steps := h.Journal.Steps; h.Recoverable && r.Invalid != "" && r.Index >= 0 && steps[r.Index].Kind == replay.StepSignal && steps[r.Index].Order > 0 {
+	if steps := h.Journal.Steps; r.Invalid != "" && r.Index >= 0 && r.Index < len(steps) && steps[r.Index].Kind == replay.StepSignal && steps[r.Index].Order > 0 {
 		return steps[r.Index]
 	}
 	return nil

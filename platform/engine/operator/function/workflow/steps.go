@@ -68,7 +68,7 @@ func (a address) startStep(h *handler, s *replay.Step, r *replay.Request) error 
 			}
 		}
 	})
-	if h.Recoverable && len(r.Body) > 0 {
+	if len(r.Body) > 0 {
 		if err := a.putRecord(stateJournal, inputRecord(s.Number), encodeCompact(previewOf(r.Typename, r.Body))); err != nil {
 			return err
 		}
@@ -90,13 +90,7 @@ func (a address) startStep(h *handler, s *replay.Step, r *replay.Request) error 
 // complete records the outcome of a step.
 func (a address) complete(h *handler, s *replay.Step, result outcome, value []byte) error {
 	h.update(s, func() {
-		if now := a.w.ctx.Clock(); h.Recoverable {
-			h.Journal.Complete(s, now)
-		} else if s.Kind.IsWait() {
-			s.Resumed = max(now, h.Journal.Clock)
-		}
-		s.Failed = h.Recoverable && result.Error != "" && result.Code != codeCanceled && result.Code != codeTimeout
-		s.TimedOut = h.Recoverable && result.Code == codeTimeout
+		h.protocol().record(h.Journal, s, &result, a.w.ctx.Clock())
 		if s.Pending, s.Canceling, s.Signal = false, false, ""; !s.TimedOut {
 			s.Callee = ""
 		}
@@ -109,9 +103,7 @@ func (a address) complete(h *handler, s *replay.Step, result outcome, value []by
 		if result.Response = cmp.Or(result.Response, &endpoint.Response{}); result.Headers == nil {
 			result.Headers = map[string]string{}
 		}
-		if !h.Recoverable {
-			head = result.Response
-		}
+		head = h.protocol().requestHead(&result)
 	}
 	return a.putRecord(stateJournal, responseRecord(s.Number), replay.EncodeMessage(head, value))
 }

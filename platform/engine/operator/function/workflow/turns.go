@@ -18,7 +18,7 @@ const (
 	bytesPerTurn = 32 << 20
 )
 
-// MaxResponseBytes limits the stored responses of a handler of ABI 1.6.
+// MaxResponseBytes limits the stored responses of a handler.
 const MaxResponseBytes = 1 << 30
 
 func (a address) newHandler(m *message) *handler {
@@ -75,7 +75,7 @@ func (a address) run(h *handler) (*handler, error) {
 	case o.Diverged && h.narrowRetry():
 		return h, nil
 	case o.Failure != "":
-		return a.fail(h, o.Failure)
+		return h.protocol().fail(a, h, o.Failure)
 	}
 	if err := a.apply(h, &o); err != nil {
 		return nil, err
@@ -88,9 +88,9 @@ func (a address) run(h *handler) (*handler, error) {
 	case o.Completed:
 		return a.finish(h, functions.WorkflowCompleted, "")
 	case h.pending.total == 0 && !h.behind():
-		return a.fail(h, "the handler is waiting, but none of its steps is pending")
-	case h.Recoverable && h.Bytes > MaxResponseBytes:
-		return a.fail(h, fmt.Sprintf("the handler's responses exceed the limit of %d MiB; continue as new before that", MaxResponseBytes>>20))
+		return h.protocol().fail(a, h, "the handler is waiting, but none of its steps is pending")
+	case h.Bytes > MaxResponseBytes:
+		return h.protocol().fail(a, h, fmt.Sprintf("the handler's responses exceed the limit of %d MiB; continue as new before that", MaxResponseBytes>>20))
 	}
 	return h, nil
 }
