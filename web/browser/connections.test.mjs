@@ -68,7 +68,6 @@ test('a PostgreSQL table is tested, previewed and created, and its password is s
   'connector' = 'postgres',
   'url' = 'postgres://${server.address}/shop',
   'table' = 'buyer''s',
-  'sslmode' = 'prefer',
   'username' = 'admin',
   'password' = '\${secret:buyer_s_password}'
 );`,

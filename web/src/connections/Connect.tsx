@@ -17,7 +17,7 @@ const systems: { value: Connection['connector']; name: string; port: number }[] 
 ]
 const protocols = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL']
 const mechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
-const tlsModes = ['prefer', 'disable', 'require', 'verify-full']
+const tlsModes = ['default', 'verify-full', 'require', 'prefer', 'disable']
 
 /** Connect tests a connection to Kafka or a database, previews its rows and writes the CREATE TABLE statement. */
 export default function Connect() {
@@ -39,7 +39,7 @@ export default function Connect() {
 
 function Form({ namespace, connector, port }: { namespace: string; connector: Connection['connector']; port: number }) {
   const kafka = connector === 'kafka'
-  const [fields, setFields] = useState({ address: '', database: '', object: '', security: kafka ? 'PLAINTEXT' : 'prefer', mechanism: 'PLAIN', username: '', password: '', secret: '' })
+  const [fields, setFields] = useState({ address: '', database: '', object: '', security: kafka ? 'PLAINTEXT' : 'default', mechanism: 'PLAIN', username: '', password: '', secret: '' })
   const defaultSecret = `${defaultName(fields.object).slice(0, 40)}_password`
   const authenticates = usesCredentials({ ...fields, connector })
   // The secrets that this form has created and that no table uses yet. It never overwrites any other secret.

@@ -36,7 +36,7 @@ export function optionsOf(c: Connection): Options {
   if ([c.object, c.username].some((text) => text.includes('${secret:'))) throw new Error('Only the password can reference a secret.')
   if (!/^[\w-]*$/.test(c.secret)) throw new Error('Invalid secret name: use letters, digits, _ and -.')
   const credentials = usesCredentials(c) && { ...(c.username && { username: c.username }), ...(c.secret && { password: `\${secret:${c.secret}}` }) }
-  if (!kafka) return { connector: c.connector, url: `${c.connector}://${servers.join()}/${encodeURIComponent(c.database)}`, table: c.object, sslmode: c.security, ...credentials }
+  if (!kafka) return { connector: c.connector, url: `${c.connector}://${servers.join()}/${encodeURIComponent(c.database)}`, table: c.object, ...(c.security !== 'default' && { sslmode: c.security }), ...credentials }
   return { connector: 'kafka', brokers: servers.join(), topic: c.object, ...(c.security !== 'PLAINTEXT' && { security: c.security }), ...(credentials && { mechanism: c.mechanism, ...credentials }) }
 }
 

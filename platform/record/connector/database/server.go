@@ -85,7 +85,7 @@ func (u URL) Fields() []connector.Field {
 		{Name: "url", Type: connector.Text, Role: connector.RoleAddress, Public: true, Doc: "The database URL, such as " + u.Example + ". With several hosts, separated by commas, Weir uses the primary unless you add ?target_session_attrs=standby or any. " + u.Doc},
 		{Name: "username", Type: connector.Text, Role: connector.RoleAccess, Doc: "The user name."},
 		{Name: "password", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The password."},
-		{Name: "sslmode", Type: connector.Text, Role: connector.RoleAccess, Default: tlsPrefer, Doc: "The TLS mode. It can also be set in the URL: ?sslmode=require.", Choices: []connector.Choice{
+		{Name: "sslmode", Type: connector.Text, Role: connector.RoleAccess, Doc: "The TLS mode. The default is verify-full, or prefer if all hosts are on loopback and ca is not set. It can also be set in the URL: ?sslmode=require.", Choices: []connector.Choice{
 			{Name: tlsDisable, Doc: "do not use TLS"}, {Name: tlsPrefer, Doc: "use TLS if the server supports it"}, {Name: tlsRequire, Doc: "require TLS without verifying the server certificate"},
 			{Name: tlsVerify, Doc: "require TLS and verify the server certificate"}}},
 	}, tlsoptions.Fields...)
@@ -149,7 +149,7 @@ func (u URL) Read(spec connector.Spec, v connector.Values) (Server, error) {
 	case s.User == "":
 		return s, spec.Fault("username", "a user name is required")
 	}
-	return s, s.secure(spec, v, mode)
+	return s, s.secure(spec, v, cmp.Or(mode, s.defaultTLSMode(v.Text("ca") != "")))
 }
 
 func (s *Server) secure(spec connector.Spec, v connector.Values, mode string) error {

@@ -108,8 +108,11 @@ func (s *Server) explain(err error) error { return database.Explain(err, s.Addre
 // said explains the errors that the server returns.
 func (s *Server) said(err error) error {
 	var e *mysql.MySQLError
+	if errors.Is(err, mysql.ErrNoTLS) {
+		return s.MissingTLS(err)
+	}
 	if !errors.As(err, &e) {
-		return nil
+		return s.ExplainCertificate(err)
 	}
 	switch e.Number {
 	case accessDenied:

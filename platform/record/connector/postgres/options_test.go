@@ -42,7 +42,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 		{`"url":"postgres://db"`, "a database name is required"},
 		{`"url":"postgres://db/shop","username":""`, "a user name is required"},
 		{`"url":"postgres://db/shop?options=-c"`, "URL parameter options=-c is not supported"},
-		{`"url":"postgres://u@db/shop","ca":"x"`, "use verify-full"},
+		{`"url":"postgres://u@db/shop","ca":"x","sslmode":"prefer"`, "use verify-full"},
 		{`"url":"postgres://u@db/shop","ca":"x","sslmode":"verify-full"`, `"ca"`},
 		{`"url":"postgres://u@db/shop","certificate":"x","certificate_key":"y","sslmode":"disable"`, "requires TLS"},
 		{`"url":"postgres://u@db/shop","certificate":"x","certificate_key":"y"`, `"certificate"`},

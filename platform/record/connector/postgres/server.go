@@ -169,9 +169,9 @@ func (s *Server) foreign(err error) error {
 	case strings.Contains(text, "unknown message type"):
 		return database.Permanent(err, "the server at %s does not use the PostgreSQL protocol; check the port", s.Address())
 	case strings.Contains(text, "server refused TLS connection") && !s.PlainToo:
-		return database.Permanent(err, "the database at %s does not support TLS; set sslmode to prefer, or enable TLS on the server (ssl = on)", s.Address())
+		return s.MissingTLS(err)
 	}
-	return nil
+	return s.ExplainCertificate(err)
 }
 
 // persist retries until try succeeds, the error is permanent, or the server has been unavailable for too long.
