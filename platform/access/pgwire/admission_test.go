@@ -40,7 +40,11 @@ func startTeams(t *testing.T, budget *memory.Account) *Server {
 }
 
 func logIn(t *testing.T, s *Server, token, namespace string) (*pgconn.PgConn, error) {
-	return pgconn.Connect(t.Context(), fmt.Sprintf("postgres://u:%s@%s/%s?sslmode=disable", token, s.Address(), namespace))
+	conn, err := pgconn.Connect(t.Context(), fmt.Sprintf("postgres://u:%s@%s/%s?sslmode=disable", token, s.Address(), namespace))
+	if err == nil {
+		t.Cleanup(func() { conn.Conn().Close() }) // the garbage collector would otherwise close it early
+	}
+	return conn, err
 }
 
 func TestNeitherANamespaceNorStrangersTakeAllConnections(t *testing.T) {
@@ -51,6 +55,10 @@ func TestNeitherANamespaceNorStrangersTakeAllConnections(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
+		// The response shows that the server counts this client, which could otherwise displace a later login.
+		request, _ := new(pgproto3.SSLRequest).Encode(nil)
+		conn.Write(request)
+		conn.Read(make([]byte, 1))
 	}
 	for i := range MaxConnections + 1 {
 		_, err := logIn(t, s, "a", "a")

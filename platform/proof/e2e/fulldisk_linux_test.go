@@ -113,8 +113,13 @@ func TestAFullDiskGivesEveryPublisherTheSameError(t *testing.T) {
 	succeeded := func(got string) bool { return got == "" }
 	await(succeeded, succeeded)
 	filler := filepath.Join(data, "filler")
-	must(fillUp(filler))
-	await(func(got string) bool { return strings.Contains(got, want) }, succeeded)
-	must(os.Remove(filler))
+	must(os.Mkdir(filler, 0o700))
+	fill := func() { must(fillUp(filepath.Join(filler, rand.Text()))) }
+	fill()
+	await(func(got string) bool { return strings.Contains(got, want) }, func(got string) bool {
+		fill() // the server can have deleted files of its own
+		return succeeded(got)
+	})
+	must(os.RemoveAll(filler))
 	await(succeeded, func(string) bool { return true })
 }

@@ -162,7 +162,7 @@ func (o *overloaded) crowd(t *testing.T, s stall) {
 		hold = 2 * time.Second
 	}
 	batch, peak, slowest := strings.Repeat(`{"value":"`+strings.Repeat("x", 1000)+`"}`, 500), 0, time.Duration(0)
-	for start := time.Now(); time.Since(start) < hold; time.Sleep(pollEvery) {
+	for start := time.Now(); peak == 0 || time.Since(start) < hold; time.Sleep(pollEvery) {
 		before := time.Now()
 		o.call(t, o.neighbor, "POST", "/v1/topics/posts/batch?namespace=neighbor", batch)
 		o.call(t, o.neighbor, "POST", "/v1/sql?namespace=neighbor", "SELECT 1")

@@ -48,6 +48,7 @@ type clientPort struct {
 	maxClients int
 	maxTransit int64
 	stall      time.Duration // ends a transfer without progress
+	burstStall time.Duration
 	stop       context.CancelFunc
 	running    sync.WaitGroup
 
@@ -64,7 +65,7 @@ type clientPort struct {
 func newClientPort(o Options, pipe func() (net.Conn, error), log *slog.Logger) *clientPort {
 	share := o.Memory.Capacity() / portShare
 	return &clientPort{
-		pipe: pipe, tls: o.TLS, tokens: o.RequireTokens, isOwner: o.IsOwner, memory: o.Memory, log: log, stall: stallTimeout,
+		pipe: pipe, tls: o.TLS, tokens: o.RequireTokens, isOwner: o.IsOwner, memory: o.Memory, log: log, stall: stallTimeout, burstStall: burstStall,
 		maxClients: int(min(max(share/clientBytes, minClients), maxClients)), maxTransit: max(share, minTransitBytes),
 		relays: map[*relay]bool{}, byID: map[uint64]*relay{}, namespaces: map[string]int{},
 	}
@@ -187,7 +188,7 @@ func (p *clientPort) hold(r *relay, bytes int64) {
 	if p.transit > p.maxTransit && now.Sub(p.sweptAt) > sweepEvery {
 		p.sweptAt = now
 		for other := range p.relays {
-			if p.transit > p.maxTransit && other.held > pageBytes && now.Sub(other.progressed) > burstStall {
+			if p.transit > p.maxTransit && other.held > pageBytes && now.Sub(other.progressed) > p.burstStall {
 				p.evict(other, p.maxTransit)
 			}
 		}

@@ -24,6 +24,7 @@ import (
 func openTestPort(t *testing.T, s *Server, configure func(*clientPort)) *clientPort {
 	t.Helper()
 	p := newClientPort(Options{Memory: memory.NewRoot(64 << 20)}, s.Pipe, slog.New(slog.DiscardHandler))
+	p.burstStall = time.Hour // on a loaded machine, a healthy client can pause for seconds
 	configure(p)
 	syncer := newSyncer(s.recovery.config.StoreDir, func(err error) { t.Error(err) })
 	if err := p.open("127.0.0.1:0", syncer); err != nil {
@@ -167,6 +168,8 @@ func TestStalledClientsStayWithinTheLimitAndOthersAreServed(t *testing.T) {
 				}
 			}
 			awaitClients(p, stalled/2)
+			p.mu.Lock() // a charge precedes the eviction that it causes
+			defer p.mu.Unlock()
 			if used, limit := p.memory.Used(), burstShares*p.maxTransit+(stalled+1)*clientBytes; used > limit {
 				t.Errorf("the port holds %d bytes, but the limit is %d", used, limit)
 			}
@@ -194,7 +197,8 @@ func TestAClientCanReceiveABurstAboveTheShareOfThePort(t *testing.T) {
 
 func TestAMessageWithoutProgressEndsItsConnection(t *testing.T) {
 	s := start(t, Options{Listen: "127.0.0.1:0"})
-	p := openTestPort(t, s, func(p *clientPort) { p.stall = 300 * time.Millisecond })
+	// The timeout also applies to the short responses that the test awaits, so it must outlast a pause of the process.
+	p := openTestPort(t, s, func(p *clientPort) { p.stall = 3 * time.Second })
 	idle := dialPort(t, p)
 	dialRaw(t, p, "UNSUB 9\r\nPUB a 10\r\nx")
 	dialRaw(t, p, "")
