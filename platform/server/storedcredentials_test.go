@@ -3,9 +3,12 @@ package server
 import (
 	"fmt"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -74,5 +77,42 @@ func TestAReadTokenCannotSeeAStoredCredential(t *testing.T) {
 				t.Errorf("%s of %s for a reader: %d %s", r[0], name, status, body)
 			}
 		}
+	}
+}
+
+func TestAReadTokenCannotSeeOrRedirectTheCredentialOfAStoredTable(t *testing.T) {
+	t.Parallel()
+	s, api := launchForTest(t, Options{Auth: auth.ModeOn}), newCaller(t, new(net.Dialer))
+	first, _ := os.ReadFile(filepath.Join(s.options.DataDir, firstTokenFile))
+	admin := []string{"Authorization", auth.Bearer(strings.TrimSpace(string(first)))}
+	reader := []string{"Authorization", auth.Bearer(api.createToken(s, `{"role":"read"}`, admin...))}
+	var requests atomic.Int32
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		requests.Add(1)
+		w.WriteHeader(http.StatusForbidden)
+	}))
+	defer other.Close()
+	statement := "CREATE TABLE h (a INT) WITH ('connector' = 'http', 'url' = '" + other.URL + `/own', 'poll_interval' = '1s', 'headers.Cookie' = 'hunter2''s "&"')`
+	if _, err := s.node.Propose(t.Context(), &catalog.DefineTables{At: 1, Namespace: "default", Tables: []catalog.TableChange{{Name: "h", Statement: statement}}}); err != nil {
+		t.Fatal(err)
+	}
+	for role, header := range map[catalog.Role][]string{catalog.RoleAdmin: admin, catalog.RoleRead: reader} {
+		const streaming = "SET 'execution.runtime-mode' = 'streaming'; "
+		explained := ""
+		err := s.queries.Run(auth.With(t.Context(), auth.Principal{Role: role}), &weirv1.RunQueryRequest{Sql: streaming + "EXPLAIN SELECT a FROM h"}, func(m *weirv1.RunQueryResponse) error {
+			explained += m.String()
+			return nil
+		})
+		if err != nil || strings.Contains(explained, "hunter2") != (role == catalog.RoleAdmin) {
+			t.Errorf("EXPLAIN for %s: %s, %v", role, explained, err)
+		}
+		status, body := api.send(s, "POST /weir.v1.PipelineService/ValidatePipeline", `{"file":"SET 'pipeline.name' = 'p'; CREATE MATERIALIZED VIEW v AS SELECT a FROM h"}`, header...)
+		if status != 200 || role == catalog.RoleRead && strings.Contains(body, "hunter2") {
+			t.Errorf("validation for %s: %d %s", role, status, body)
+		}
+	}
+	redirected := "SET 'execution.runtime-mode' = 'streaming'; SELECT a FROM h /*+ OPTIONS('url' = '" + other.URL + "') */ LIMIT 1"
+	if status, body := api.send(s, "POST /v1/sql", redirected, reader...); status != http.StatusForbidden || requests.Load() > 0 {
+		t.Errorf("a hint: %d %s", status, body)
 	}
 }

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 
@@ -27,7 +28,7 @@ type credentialFilter struct {
 	pipelines *components.Components
 
 	mu      sync.Mutex
-	scanned map[catalog.Digest]redaction
+	scanned map[catalog.Digest]pipelines.Redaction
 }
 
 func (f *credentialFilter) applies(ctx context.Context, procedure string) bool {
@@ -86,7 +87,7 @@ func (f *credentialFilter) filter(ctx context.Context, request any, response pro
 	name := ""
 	switch m := response.(type) {
 	case *weirv1.GetSavepointResponse:
-		return redactionOf([]byte(m.GetFile())).apply(m)
+		return pipelines.RedactionOf([]byte(m.GetFile())).Apply(m)
 	case named: // the request has a file
 		name = m.GetName()
 	}
@@ -97,24 +98,27 @@ func (f *credentialFilter) filter(ctx context.Context, request any, response pro
 	if !ok || name == "" {
 		return response
 	}
-	state := f.pipelines.Catalog()
-	p, ok := state.PipelineNamed(topics.Namespace(r.GetNamespace()), name)
-	if !ok { // it can have been deleted since the response was built
-		if _, submitted := response.(named); submitted {
-			return response
-		}
-		return redaction{incomplete: true}.apply(response)
+	state, namespace := f.pipelines.Catalog(), topics.Namespace(r.GetNamespace())
+	var all pipelines.Redaction
+	_, submitted := response.(named)
+	if submitted { // the file can refer to persistent tables
+		all = pipelines.RedactionOfTables(slices.Collect(state.Tables(namespace)))
+	}
+	p, ok := state.PipelineNamed(namespace, name)
+	if !ok {
+		all.Incomplete = all.Incomplete || !submitted // it has been deleted since the response was built
+		return all.Apply(response)
 	}
 	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
 	defer cancel()
-	all := f.scan(ctx, p.Current.Spec)
+	all = all.With(f.scan(ctx, p.Current.Spec))
 	for past := range state.PastRevisions(p.UID) {
-		all = all.with(f.scan(ctx, past.Revision.Spec))
+		all = all.With(f.scan(ctx, past.Revision.Spec))
 	}
-	return all.apply(response)
+	return all.Apply(response)
 }
 
-func (f *credentialFilter) scan(ctx context.Context, file catalog.Digest) redaction {
+func (f *credentialFilter) scan(ctx context.Context, file catalog.Digest) pipelines.Redaction {
 	f.mu.Lock()
 	r, ok := f.scanned[file]
 	f.mu.Unlock()
@@ -123,13 +127,13 @@ func (f *credentialFilter) scan(ctx context.Context, file catalog.Digest) redact
 	}
 	text, err := f.pipelines.ReadObject(ctx, objects.File(file), file)
 	if err != nil {
-		return redaction{incomplete: true}
+		return pipelines.Redaction{Incomplete: true}
 	}
-	r = redactionOf(text)
+	r = pipelines.RedactionOf(text)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.scanned == nil || len(f.scanned) >= maxScannedFiles {
-		f.scanned = map[catalog.Digest]redaction{}
+		f.scanned = map[catalog.Digest]pipelines.Redaction{}
 	}
 	f.scanned[file] = r
 	return r

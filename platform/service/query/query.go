@@ -137,7 +137,10 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 	}
 	if script.Answer != nil || script.Explain {
 		tables.explainIndexes()
-		return out.put(ready(script, plan, tables.notes))
+		return out.put(tables.hideCredentials(ctx, ready(script, plan, tables.notes)))
+	}
+	if err := tables.admitCredentials(ctx, r.GetSql(), plan.Graph); err != nil {
+		return err
 	}
 	prefix, err := s.admitRequests(ctx, tables.namespace, r.GetSql(), plan)
 	if err != nil {
