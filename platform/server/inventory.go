@@ -24,8 +24,6 @@ type storeInventory struct {
 	dirty map[string]bool
 	// unknown are the objects of UIDs that the catalog neither contains nor has deleted.
 	unknown []prefixUsage
-	// referenced is set if the store contains an object of one of the catalog's pipelines or savepoints.
-	referenced bool
 }
 
 type prefixUsage struct {
@@ -85,7 +83,6 @@ func (s *process) inventory(ctx context.Context) (storeInventory, error) {
 			found.unknown = append(found.unknown, slices.DeleteFunc([]prefixUsage{o.files, o.savepoints}, func(u prefixUsage) bool { return u.objects == 0 })...)
 			continue
 		}
-		found.referenced = found.referenced || exists || saved[uid]
 		garbage := slices.DeleteFunc(o.manifests, func(name string) bool { return named[name] })
 		if !exists {
 			needed, err := s.savedObjects(ctx, view, uid)
@@ -107,7 +104,7 @@ func hasOwner(view *catalog.State, uid string) bool {
 	return ok || strings.HasPrefix(uid, catalog.ArchivePrefix) && view.HasArchive(uid)
 }
 
-// deletedUIDs returns the UIDs whose deletion the catalog or this process has recorded.
+// deletedUIDs returns the UIDs whose deletion the catalog has recorded.
 func deletedUIDs(view *catalog.State) map[string]bool {
 	deleted := map[string]bool{}
 	for uid := range view.Deleted() {

@@ -28,14 +28,8 @@ func (s *process) openOwner() {
 	if s.node == nil || s.options.BlobURL == "" {
 		return
 	}
-	s.owner = storeowner.New(storeowner.Options{Catalog: s.node, Store: s.store, Name: shownURL(s.blobURL()), Adoptable: s.adoptable, Yields: s.yieldsStore, Log: s.log()})
+	s.owner = storeowner.New(storeowner.Options{Catalog: s.node, Store: s.store, Name: shownURL(s.blobURL()), Yields: s.yieldsStore, Log: s.log()})
 	s.blobs = s.owner.Guard(s.blobs)
-}
-
-// adoptable reports whether an unclaimed store is this cluster's.
-func (s *process) adoptable(ctx context.Context) (bool, error) {
-	found, err := s.inventory(ctx)
-	return len(found.unknown) == 0 || found.referenced && s.node.View().Settings.Upgraded(), err
 }
 
 // foreignStore returns an error if the store was last seen to belong to another catalog.

@@ -118,8 +118,8 @@ func TestASecondClusterRunsNothingUntilItTakesOver(t *testing.T) {
 	drill.await("SELECT n FROM totals", "[[1]]")
 }
 
-// Released versions write no claim, so their store must not be claimed by a new cluster either.
-func TestANewClusterSparesAnUnclaimedStore(t *testing.T) {
+// Versions before 0.4 write no claim.
+func TestAClusterThatClaimsASharedStoreDeletesOnlyItsOwnObjects(t *testing.T) {
 	t.Parallel()
 	store := t.TempDir()
 	o := Options{BlobURL: "file://" + store}
@@ -138,11 +138,15 @@ func TestANewClusterSparesAnUnclaimedStore(t *testing.T) {
 	if after := drill.objectsOf(uid); len(before) == 0 || !slices.Equal(before, after) {
 		t.Errorf("production had %v, and now has %v", before, after)
 	}
-	if left := slices.Concat(drill.objectsOf(own), drill.objectsOf("owner"), slices.Collect(drill.node.View().Deleted())); len(left) > 0 {
+	if left := slices.Concat(drill.objectsOf(own), slices.Collect(drill.node.View().Deleted())); len(left) > 0 {
 		t.Errorf("the second cluster left %v", left)
 	}
 	if out := drill.run(0, "doctor"); !strings.Contains(out, uid) {
 		t.Errorf("doctor does not report the unknown objects:\n%s", out)
+	}
+	production = startWithStore(t, production.dir, o)
+	if out := production.run(1, "doctor"); !strings.Contains(out, "belongs to cluster") {
+		t.Errorf("doctor does not report the foreign claim:\n%s", out)
 	}
 }
 

@@ -24,8 +24,6 @@ import (
 const (
 	// validity is how long a claim permits deletions. It is slightly less than the interval of garbage collection.
 	validity = 9 * time.Second
-	// adoptionRetry is how long a store that contains another cluster's objects is not listed again.
-	adoptionRetry = 10 * time.Minute
 	// defaultSettleDelay is how long a competing claim can take to overwrite ours in a store that ignores conditions.
 	defaultSettleDelay = 2 * time.Second
 )
@@ -43,9 +41,6 @@ type Options struct {
 	Catalog Catalog
 	Store   blob.Store // without a cache
 	Name    string     // of the store, for messages
-	// Adoptable reports whether a store without claims can be claimed. If it cannot, the store may be in use by a version
-	// that writes no claims, and each cluster deletes only the objects that its catalog knows.
-	Adoptable func(context.Context) (bool, error)
 	// Yields reports whether the catalog is a copy of one that is running with the same store. Both may know the newest
 	// claim, but the store is foreign to the copy. It can be nil.
 	Yields func() bool
@@ -60,9 +55,8 @@ type Owner struct {
 
 	lock        chan struct{} // guards the fields below; a channel, so that callers do not wait for a store that hangs
 	claimedAt   time.Time
-	declinedAt  time.Time // when Adoptable last returned false
-	pending     string    // a committed token that is not in the store yet
-	conditional *bool     // whether the store honors conditional writes; nil until it is probed
+	pending     string // a committed token that is not in the store yet
+	conditional *bool  // whether the store honors conditional writes; nil until it is probed
 }
 
 // New returns an Owner. It sends no request.
@@ -162,32 +156,19 @@ func (o *Owner) Renew(ctx context.Context) error {
 }
 
 func (o *Owner) renew(ctx context.Context) error {
-	began := time.Now()
 	newest, names, err := o.read(ctx)
 	if err != nil {
 		return err
 	}
-	adopt := newest != nil
-	if !adopt && time.Since(o.declinedAt) >= adoptionRetry {
-		if adopt, err = o.options.Adoptable(ctx); err != nil {
-			return err
-		}
-		if !adopt {
-			o.declinedAt = began
-		}
-	}
-	if adopt {
-		// Only deletions can free up a full store, and the newest claim is known to be ours.
-		if err := o.write(ctx, newest, names); err != nil && !errors.Is(err, blob.ErrFull) {
-			return err
-		}
+	// Only deletions can free up a full store, and it has no foreign claim.
+	if err := o.write(ctx, newest, names); err != nil && !errors.Is(err, blob.ErrFull) {
+		return err
 	}
 	o.claimedAt = time.Now()
 	return nil
 }
 
-// Claim claims the store at a user's request, even if it contains unknown objects. With takeover, it also replaces
-// the claim of another catalog.
+// Claim claims the store at a user's request. With takeover, it also replaces the claim of another catalog.
 func (o *Owner) Claim(ctx context.Context, takeover bool) error {
 	return o.locked(ctx, func() error {
 		newest, names, err := o.read(ctx)

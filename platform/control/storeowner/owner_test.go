@@ -34,7 +34,7 @@ func (c *cluster) Propose(_ context.Context, command catalog.Command) (result ca
 // open starts a leader on a copy of a catalog.
 func open(state *catalog.State, store blob.Store) *cluster {
 	c := &cluster{state: state}
-	c.Owner = New(Options{Catalog: c, Store: store, Log: slog.New(slog.DiscardHandler), Adoptable: func(context.Context) (bool, error) { return true, nil }})
+	c.Owner = New(Options{Catalog: c, Store: store, Log: slog.New(slog.DiscardHandler)})
 	c.settleDelay = time.Millisecond
 	return c
 }

@@ -1,7 +1,12 @@
 package compat
 
 import (
+	"bytes"
+	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,7 +26,7 @@ type mixed struct {
 func (c *mixed) client() *e2e.Client {
 	for i, m := range c.Controllers {
 		if m.Up() {
-			return e2e.NewClient(c.URLs[i])
+			return c.Client(i)
 		}
 	}
 	c.t.Fatal("no controller is there")
@@ -74,53 +79,110 @@ func (c *mixed) led(binary string) {
 	}
 }
 
-func TestRollingUpgradeAndRollbackOfACluster(t *testing.T) {
-	eachRelease(t, upgradeAndDowngradeCluster)
+// startMixed starts a cluster of the previous release, with a pipeline that has tasks on all workers.
+func startMixed(t *testing.T, create func(e2e.ClusterSetup) (*e2e.Cluster, error), parallelism int) (*mixed, *steps) {
+	t.Helper()
+	r, dir := previousRelease(t), t.TempDir()
+	cluster, err := create(e2e.ClusterSetup{Binary: r.binary, Dir: dir, Controllers: 3, Workers: 2, Slots: 2, BlobURL: "file://" + filepath.Join(dir, "blobs")})
+	must(t, err)
+	c := &mixed{t, cluster}
+	t.Cleanup(func() {
+		c.Kill()
+		for _, m := range c.Members() {
+			if text, _ := os.ReadFile(m.Log); t.Failed() {
+				t.Logf("the end of the log of %s:\n%s", m.Name, text[max(0, len(text)-4000):])
+			}
+		}
+	})
+	must(t, c.Start(t.Context()))
+	nc, err := c.DialNATS()
+	must(t, err)
+	t.Cleanup(nc.Close)
+	return c, openSteps(t, c.client, nc, r.guest, parallelism)
 }
 
-func upgradeAndDowngradeCluster(t *testing.T, r *release) {
-	now := today(t)
-	dir := t.TempDir()
-	cluster, err := e2e.NewCluster(e2e.ClusterSetup{
-		Binary: r.binary, Dir: dir, Controllers: 3, Workers: 2, Slots: 2, BlobURL: "file://" + filepath.Join(dir, "blobs"),
-	})
-	if err != nil {
-		t.Fatal(err)
+// edit applies the pipeline with a comment that makes it a new revision.
+func (c *mixed) edit(parallelism int) error {
+	_, err := c.client().Apply(within(c.t, patience), fmt.Sprintf(stepsFile+"# edited\n", parallelism))
+	return err
+}
+
+// awaitUpgrade waits until a leader has raised the catalog, although no request has required that.
+func (c *mixed) awaitUpgrade() {
+	c.t.Helper()
+	for ctx := within(c.t, patience); ; {
+		for _, m := range c.Controllers {
+			if logContains(m.Log, "upgraded the catalog") {
+				return
+			}
+		}
+		must(c.t, pause(ctx))
 	}
-	c := &mixed{t, cluster}
-	t.Cleanup(c.Kill)
-	if err := c.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	nc, err := e2e.DialNATS(c.NATSURL)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(nc.Close)
-	load := openSteps(t, c.client, nc, r.guest, 4) // tasks on both workers
+}
+
+func logContains(path, text string) bool {
+	content, _ := os.ReadFile(path)
+	return strings.Contains(string(content), text)
+}
+
+func TestRollingUpgradeOfControllersAndWorkers(t *testing.T) {
+	const parallelism = 4
+	c, load := startMixed(t, e2e.NewCluster, parallelism)
+	old, now := previousRelease(t).binary, today(t)
 	load.reach(0.1)
 
 	c.change(c.Workers[0], now) // next to a released worker, with released controllers
 	load.reach(0.25)
 
-	first := (c.leader() + 1) % 3
-	c.change(c.Controllers[first], now)
-	c.led(r.binary)
-	load.reach(0.4)
-
+	c.change(c.Controllers[(c.leader()+1)%3], now)
 	c.change(c.Controllers[c.leader()], now)
 	c.led(now) // leading a released controller and a released worker
+	load.reach(0.4)
+	if err := c.edit(parallelism); err == nil || !strings.Contains(err.Error(), "runs an earlier release") {
+		t.Errorf("an edit during the upgrade: %v; want an error that names the processes to upgrade", err)
+	}
+
+	c.change(c.Controllers[c.leader()], old) // the upgrade can still be undone
+	c.led(old)
 	load.reach(0.55)
 
-	for _, m := range append(c.Controllers, c.Workers...) {
+	for _, m := range slices.Concat(c.Controllers, c.Workers) {
 		if m.Binary != now {
 			c.change(m, now)
 		}
 	}
+	c.awaitUpgrade()
 	load.reach(0.7)
+	must(t, c.edit(parallelism))
 
-	c.change(c.Controllers[c.leader()], r.binary)
-	c.change(c.Workers[1], r.binary)
-	c.led(r.binary)
+	worker := c.Workers[1]
+	worker.Kill()
+	worker.Binary = old
+	if err := worker.Start(t.Context()); err == nil || !logContains(worker.Log, "upgrade this worker") {
+		t.Errorf("a downgraded worker: %v; want it to stop with the cause", err)
+	}
+	c.change(worker, now)
+	load.judge()
+}
+
+func TestRollingUpgradeOfThreeServers(t *testing.T) {
+	const parallelism = 4 // two servers have enough slots
+	c, load := startMixed(t, e2e.NewThreeServers, parallelism)
+	now := today(t)
+	load.reach(0.1)
+	for i, m := range c.Controllers {
+		share := 0.1 + 0.25*float64(i+1)
+		load.feed.Allow(share - 0.1) // these records arrive during the restart
+		must(t, m.Stop())
+		config := filepath.Join(m.Dir, "weir.yaml")
+		text, err := os.ReadFile(config)
+		must(t, err)
+		must(t, os.WriteFile(config, bytes.Replace(text, []byte("nats-auth: true\n"), nil, 1), 0o600)) // the changelog's step
+		m.Binary = now
+		must(t, m.Start(t.Context()))
+		load.reach(share)
+	}
+	c.awaitUpgrade()
+	must(t, c.edit(parallelism))
 	load.judge()
 }

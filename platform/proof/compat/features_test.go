@@ -218,7 +218,7 @@ func newFeatureSite(t *testing.T, store string, bucket *s3test.Server, args ...s
 }
 
 // Each server is killed, so its successor recovers from the checkpoint log or from the data directory.
-func TestFeaturesSurviveUpgradesAndDowngrades(t *testing.T) {
+func TestFeaturesSurviveAnUpgrade(t *testing.T) {
 	eachBuilt(t, recordedReleases(t), func(t *testing.T, r *release) {
 		for _, store := range objectStores {
 			t.Run(store, func(t *testing.T) {
@@ -228,9 +228,9 @@ func TestFeaturesSurviveUpgradesAndDowngrades(t *testing.T) {
 				for _, f := range all {
 					f.open(s)
 				}
-				for i, binary := range []string{today(t), r.binary, today(t)} {
+				for i := range 2 {
 					s.process.Kill()
-					s.serve(binary)
+					s.serve(today(t))
 					for _, f := range all {
 						f.advance(s, i+1)
 						s.unchanged(&f.part)
@@ -243,20 +243,19 @@ func TestFeaturesSurviveUpgradesAndDowngrades(t *testing.T) {
 
 // Each feature has one task on a released worker and one on today's, under either version of the controller.
 func TestFeaturesRunOnWorkersOfTwoVersions(t *testing.T) {
-	eachBuilt(t, recordedReleases(t), func(t *testing.T, r *release) {
-		all := append(features(), sharedSlotFeature(t))
-		s := newFeatureSite(t, "bucket", newBucket(t), "--role", "controller,gateway")
-		s.serve(r.binary)
-		s.worker("old", r.binary)
-		s.worker("new", today(t))
-		for _, f := range all { // one at a time: each requires the only slot of both workers
-			f.open(s)
-			for i, binary := range []string{today(t), r.binary} {
-				s.process.Kill()
-				s.serve(binary)
-				f.advance(s, i+1)
-			}
-			s.weir("", "pipeline", "stop", f.name)
+	r := previousRelease(t)
+	all := append(features(), sharedSlotFeature(t))
+	s := newFeatureSite(t, "bucket", newBucket(t), "--role", "controller,gateway")
+	s.serve(r.binary)
+	s.worker("old", r.binary)
+	s.worker("new", today(t))
+	for _, f := range all { // one at a time: each requires the only slot of both workers
+		f.open(s)
+		for i, binary := range []string{today(t), r.binary} {
+			s.process.Kill()
+			s.serve(binary)
+			f.advance(s, i+1)
 		}
-	})
+		s.weir("", "pipeline", "stop", f.name)
+	}
 }

@@ -3,8 +3,11 @@ package compat
 import (
 	"encoding/json"
 	"flag"
+	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -125,8 +128,9 @@ func TestRecordedServersResumeExactlyOnce(t *testing.T) {
 	})
 }
 
-func resumeRecordedServer(t *testing.T, store, path string) {
-	bucket := newBucket(t)
+// unpackRecording returns a site with a recorded data directory. The objects of its bucket are in the directory "bucket".
+func unpackRecording(t *testing.T, store, path string, bucket *s3test.Server) (*site, notes) {
+	t.Helper()
 	s := newFeatureSite(t, store, bucket)
 	text, err := readCompressed(path)
 	must(t, err)
@@ -134,9 +138,15 @@ func resumeRecordedServer(t *testing.T, store, path string) {
 	if out, err := command(t.Context(), s.Dir, "tar", "-xf", "server.tar"); err != nil {
 		t.Fatal(err, out)
 	}
-	loadBucket(t, bucket, filepath.Join(s.Dir, "bucket"))
 	n := readNotes(t, filepath.Join(s.Dir, "notes.json"))
 	s.cursor = n.Cursor
+	return s, n
+}
+
+func resumeRecordedServer(t *testing.T, store, path string) {
+	bucket := newBucket(t)
+	s, n := unpackRecording(t, store, path, bucket)
+	loadBucket(t, bucket, filepath.Join(s.Dir, "bucket"))
 	s.serve(today(t))
 	s.check(n.Tokens)
 	for _, f := range features() {
@@ -199,7 +209,7 @@ func (s *site) workflowAwaits(step string) {
 	})
 }
 
-func TestRecordedWorkflowsResume(t *testing.T) {
+func TestRecordedWorkflowsFinish(t *testing.T) {
 	t.Parallel()
 	eachCommit(t, recordedReleases(t), func(t *testing.T, commit string) {
 		s := newSite(t)
@@ -210,6 +220,17 @@ func TestRecordedWorkflowsResume(t *testing.T) {
 		s.workflowAwaits("sleep for 1h")
 		// The replay does not repeat the event "accepted", and uses the recorded reply of the workflow's call.
 		s.holds("events", []string{`{"event":"bob","n":30}`})
+		shipping := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "shipped") }))
+		defer shipping.Close()
+		file, err := os.ReadFile("../../../sdk/conformance/cases/workflows/pipeline.yaml")
+		must(t, err)
+		s.weir(strings.NewReplacer("MODULE", "orders", "http://127.0.0.1:1", shipping.URL).Replace(string(file)), "pipeline", "apply", "-")
+		s.workflowAwaits("sleep for 1h")
+		s.weir("", "function", "workflow", "cancel", "conformance/order/ann") // the handler continues after its sleep
+		s.await("the end of the workflow", func() (bool, string) {
+			events, handlers := s.read("events"), s.weir("", "function", "workflow", "list")
+			return len(events) == 2 && strings.Contains(events[1], "shipped") && !strings.Contains(handlers, "ann"), fmt.Sprint(events, handlers)
+		})
 	})
 }
 

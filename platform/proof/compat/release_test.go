@@ -96,6 +96,13 @@ func eachRelease(t *testing.T, test func(*testing.T, *release)) {
 	eachBuilt(t, releasedCommits(t), test)
 }
 
+// previousRelease returns the only release whose processes can share a cluster with today's.
+func previousRelease(t *testing.T) *release {
+	t.Helper()
+	commits := releasedCommits(t)
+	return released(t, commits[len(commits)-1])
+}
+
 // eachSQLRelease runs test as a subtest for every release that supports SQL.
 func eachSQLRelease(t *testing.T, test func(*testing.T, *release)) {
 	eachBuilt(t, releasedCommits(t)[1:], test)

@@ -126,28 +126,27 @@ func TestPostgresCDCResumesFromAReleasedPosition(t *testing.T) {
 
 // SQL tasks exchange rows between a released worker and one of today's, under either version of the controller.
 func TestSQLPipelinesRunOnWorkersOfTwoVersions(t *testing.T) {
-	eachSQLRelease(t, func(t *testing.T, r *release) {
-		s := newSite(t, "--role", "controller,gateway")
-		s.serve(r.binary)
-		s.worker("old", r.binary)
-		s.worker("new", today(t))
-		for _, p := range sqlParts() {
-			s.makeTopics(p)
-		}
-		for _, p := range sqlParts() { // one at a time: each needs the only slot of both workers
-			s.weir(p.file, "pipeline", "apply", "-")
-			s.feed(p, opened)
-			s.drained(p)
-		}
-		s.stop()
+	r := previousRelease(t)
+	s := newSite(t, "--role", "controller,gateway")
+	s.serve(r.binary)
+	s.worker("old", r.binary)
+	s.worker("new", today(t))
+	for _, p := range sqlParts() {
+		s.makeTopics(p)
+	}
+	for _, p := range sqlParts() { // one at a time: each needs the only slot of both workers
+		s.weir(p.file, "pipeline", "apply", "-")
+		s.feed(p, opened)
+		s.drained(p)
+	}
+	s.stop()
 
-		s.serve(today(t))
-		for _, p := range []*part{windowsSQL(), joinsSQL()} {
-			s.weir("", "pipeline", "resume", p.name)
-			s.takeOver(p, opened, later)
-		}
-		s.weir("", "pipeline", "resume", "views")
-		s.feed(viewsSQL(), later)
-		s.viewsHold(later)
-	})
+	s.serve(today(t))
+	for _, p := range []*part{windowsSQL(), joinsSQL()} {
+		s.weir("", "pipeline", "resume", p.name)
+		s.takeOver(p, opened, later)
+	}
+	s.weir("", "pipeline", "resume", "views")
+	s.feed(viewsSQL(), later)
+	s.viewsHold(later)
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 )
@@ -203,4 +205,14 @@ func (c *Cluster) Stop() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// Client returns an admin's client for a controller.
+func (c *Cluster) Client(controller int) *Client {
+	return newTLSClient(c.URLs[controller], c.Token, c.trust)
+}
+
+// DialNATS connects to the cluster's NATS servers.
+func (c *Cluster) DialNATS() (*nats.Conn, error) {
+	return DialNATS(c.NATSURL, natsLogin(c.trust, c.Token)...)
 }

@@ -189,7 +189,7 @@ func (c *clusterChaos) run(ctx context.Context) error {
 
 // to is the API of a controller.
 func (c *clusterChaos) to(controller int) *Client {
-	return newTLSClient(c.cluster.URLs[controller], c.cluster.Token, c.cluster.trust)
+	return c.cluster.Client(controller)
 }
 
 // next lets one thing fail while its share of the records is fed.

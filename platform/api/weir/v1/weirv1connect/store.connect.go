@@ -41,7 +41,7 @@ const (
 
 // StoreServiceClient is a client for the weir.v1.StoreService service.
 type StoreServiceClient interface {
-	// ClaimStore claims the object store and the streams of the cluster's topics, and raises the catalog level to 33.
+	// ClaimStore claims the object store and the streams of the cluster's topics.
 	ClaimStore(context.Context, *connect.Request[v1.ClaimStoreRequest]) (*connect.Response[v1.ClaimStoreResponse], error)
 	// CleanStore lists or deletes the checkpoints and savepoints in the object store that the catalog does not know.
 	CleanStore(context.Context, *connect.Request[v1.CleanStoreRequest]) (*connect.Response[v1.CleanStoreResponse], error)
@@ -91,7 +91,7 @@ func (c *storeServiceClient) CleanStore(ctx context.Context, req *connect.Reques
 
 // StoreServiceHandler is an implementation of the weir.v1.StoreService service.
 type StoreServiceHandler interface {
-	// ClaimStore claims the object store and the streams of the cluster's topics, and raises the catalog level to 33.
+	// ClaimStore claims the object store and the streams of the cluster's topics.
 	ClaimStore(context.Context, *connect.Request[v1.ClaimStoreRequest]) (*connect.Response[v1.ClaimStoreResponse], error)
 	// CleanStore lists or deletes the checkpoints and savepoints in the object store that the catalog does not know.
 	CleanStore(context.Context, *connect.Request[v1.CleanStoreRequest]) (*connect.Response[v1.CleanStoreResponse], error)

@@ -140,7 +140,7 @@ export type JoinRequest = Message<"weir.v1.JoinRequest"> & {
   protocol: number;
 
   /**
-   * The highest catalog level that the worker supports.
+   * The newest catalog format that the worker supports.
    *
    * @generated from field: uint32 level = 7;
    */
@@ -1934,7 +1934,7 @@ export type AnnounceRequest = Message<"weir.v1.AnnounceRequest"> & {
   version: string;
 
   /**
-   * The highest catalog level that the controller supports.
+   * The newest catalog format that the controller supports.
    *
    * @generated from field: uint32 level = 5;
    */

@@ -132,7 +132,7 @@ export const StorePrefixSchema: GenMessage<StorePrefix> = /*@__PURE__*/
  */
 export const StoreService: GenService<{
   /**
-   * ClaimStore claims the object store and the streams of the cluster's topics, and raises the catalog level to 33.
+   * ClaimStore claims the object store and the streams of the cluster's topics.
    *
    * @generated from rpc weir.v1.StoreService.ClaimStore
    */
