@@ -88,7 +88,7 @@ func (s *process) startNATS(ctx context.Context) (err error) {
 func (s *process) natsCluster(dir string) (*embednats.Cluster, error) {
 	if _, err := os.Stat(filepath.Join(s.options.DataDir, raftFolder)); err == nil && !embednats.IsClusterMember(dir) {
 		return nil, fmt.Errorf("%s contains a catalog but has not joined a NATS cluster; use --nats-peers with an empty data directory, and move "+
-			"an existing installation with weir backup; if the server has joined, write its node ID to nats/cluster-member", s.options.DataDir)
+			"an existing installation with weir backup", s.options.DataDir)
 	}
 	// NATS has one configuration for both directions, so the CAs that verify a dialed server are not reloaded.
 	config, err := s.trust.ServerConfig(routeProtocol)

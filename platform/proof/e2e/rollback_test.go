@@ -122,6 +122,7 @@ func TestARolledBackDestinationStopsTheJobUntilTheLossIsAccepted(t *testing.T) {
 			for _, journal := range journals { // they would restore the stream
 				err = errors.Join(err, os.Remove(journal))
 			}
+			err = errors.Join(err, os.RemoveAll(filepath.Join(filepath.Dir(stream), ".weir-ends"))) // it would take the stream offline
 			return errors.Join(err, os.RemoveAll(stream), os.Rename(saved, stream))
 		})
 		if c.stopped {

@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 )
 
 // acknowledgeTimeout limits the wait for a disk that neither completes nor fails a sync.
@@ -23,7 +26,29 @@ func (s *Server) Acknowledge(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, acknowledgeTimeout)
 	defer cancel()
-	return s.syncer.wait(ctx, s.syncer.urgentRound(nil))
+	return s.syncer.confirm(ctx, s.syncer.urgentRound(nil))
+}
+
+// confirmation is the outcome of a round for the clients that wait for an acknowledgement.
+type confirmation struct {
+	done chan struct{}
+	// loss is set if a message may have been written to a removed file. A round covers all streams, so it then confirms
+	// nothing until JetStream has restarted. It is read after done is closed.
+	loss error
+}
+
+// succeeded reports whether the acknowledgements can be sent.
+func (c *confirmation) succeeded() bool { return isClosed(c.done) && c.loss == nil }
+
+// confirm returns nil when the acknowledgements can be sent.
+func (s *syncer) confirm(ctx context.Context, c *confirmation) error {
+	if err := s.wait(ctx, c.done); err != nil {
+		return err
+	}
+	if c.loss != nil {
+		return fmt.Errorf("cannot confirm the write while JetStream restarts: %w", c.loss)
+	}
+	return nil
 }
 
 // streamChanges are the types of the JetStream API's responses that confirm a change to a stream.
@@ -56,5 +81,5 @@ func confirmsWrite(payload []byte) (confirms bool, files []string) {
 		return false, nil
 	}
 	dir := filepath.Join(server.DEFAULT_GLOBAL_ACCOUNT, "streams", response.Stream, "obs", response.Name)
-	return true, []string{filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum), dir, filepath.Dir(dir)}
+	return true, []string{filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum), filepath.Join(dir, storecheck.ConsumerState), dir, filepath.Dir(dir)}
 }

@@ -47,6 +47,10 @@ type memberStatus struct {
 	Name string `json:"name"`
 	// Starting means that Logs may be incomplete.
 	Starting bool `json:"starting,omitempty"`
+	// CatalogOnly means that Starting is set only because the catalog is not open.
+	CatalogOnly bool `json:"catalog_only,omitempty"`
+	// Damaged has the names of the damaged stores because of which the server waits without JetStream.
+	Damaged []string `json:"damaged,omitempty"`
 	// Logs is indexed by Raft group. It is empty if the server has no data.
 	Logs map[string]LogEnd `json:"logs,omitempty"`
 	// MetaSnapshot is the index up to which a snapshot has replaced the log of metaGroup.
@@ -69,6 +73,9 @@ func (s *Server) raftGroups() map[string]server.RaftzGroup {
 
 func (s *Server) memberStatus(c *Cluster) memberStatus {
 	status := memberStatus{Name: s.server.Name()}
+	if waiting := s.guard.waiting.Load(); waiting != nil {
+		return *waiting
+	}
 	complete := s.hasMetadata() // checked first, because the metadata creates the other groups
 	groups := s.raftGroups()
 	if meta, ok := groups[metaGroup]; ok && meta.PIndex == 0 {
@@ -77,7 +84,8 @@ func (s *Server) memberStatus(c *Cluster) memberStatus {
 	}
 	status.MetaSnapshot = max(groups[metaGroup].WAL.FirstSeq, 1) - 1
 	end, open := c.CatalogEnd()
-	status.Starting, status.Logs = !open || !complete || s.guard.leaving.Load(), map[string]LogEnd{catalogGroup: end}
+	complete = complete && !s.guard.leaving.Load()
+	status.Starting, status.CatalogOnly, status.Logs = !open || !complete, !open && complete, map[string]LogEnd{catalogGroup: end}
 	for name, group := range groups {
 		if group.Size >= ClusterSize || name == metaGroup { // a smaller group commits only on all its members
 			status.Logs[name] = LogEnd{group.PTerm, group.PIndex}
@@ -161,12 +169,19 @@ func gather[T interface{ serverName() string }](nc *nats.Conn, subject, self str
 	return others, nil
 }
 
-// awaitAdmission waits until a server with an empty directory can safely vote.
-func awaitAdmission(ctx context.Context, o Options) error {
+// awaitAdmission waits until a server with an empty directory can safely vote. A former member never creates a new cluster.
+func awaitAdmission(ctx context.Context, o Options, former bool) error {
 	return observe(ctx, o, memberStatus{Name: o.Name}, func(nc *nats.Conn) error {
 		targets := admission{}
 		return awaitPeers(ctx, newLogger(o.Log), "this server has an empty data directory, and waits for both other servers before it joins", func() error {
-			return targets.poll(nc, o.Name)
+			others, err := gather[memberStatus](nc, statusSubject, o.Name)
+			if err == nil {
+				err = targets.check(others[0], others[1])
+			}
+			if err == nil && former && len(others[0].Logs) == 0 {
+				return fmt.Errorf("the streams in %s are missing, and no other server has any; restore the directory, or restore a backup to a new cluster", o.DataDir)
+			}
+			return err
 		})
 	})
 }

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"golang.org/x/sys/unix"
 
 	"github.com/weirstream/weir/platform/store/embednats/blockfile"
@@ -30,10 +32,11 @@ type folder struct {
 type stream struct {
 	folder
 	blocks    folder
-	last      uint64            // the number of the newest block
-	newest    string            // its path
-	size      int64             // its durable bytes, or -1 if it must be synced
-	anchor    [anchorBytes]byte // the last of those bytes
+	last      uint64                      // the number of the newest block
+	newest    string                      // its path
+	size      int64                       // its durable bytes, or -1 if it must be synced
+	anchor    [anchorBytes]byte           // the last of those bytes
+	head      [blockfile.PrefixBytes]byte // the first ones
 	pollUntil time.Time
 	watched   bool      // the kernel reports its renames
 	renamed   bool      // JetStream may have replaced an older block with a smaller copy
@@ -46,7 +49,9 @@ func (s *syncer) unsynced() (paths []string) {
 	clear(s.filled)
 	s.began, s.unread = time.Now(), nil
 	paths = s.changed(paths, &s.accounts)
-	for _, account := range s.accounts.names {
+	accounts := slices.AppendSeq(slices.Clone(s.accounts.names), maps.Keys(s.streamsOf)) // also those that have disappeared
+	slices.Sort(accounts)
+	for _, account := range slices.Compact(accounts) {
 		in := s.streamsOf[account]
 		if in == nil {
 			in = &folder{path: filepath.Join(s.accounts.path, account, "streams")}
@@ -55,6 +60,9 @@ func (s *syncer) unsynced() (paths []string) {
 		}
 		if !s.read(in) {
 			continue
+		}
+		if account == server.DEFAULT_GLOBAL_ACCOUNT && !slices.Contains(in.names, storecheck.EndsFile) {
+			s.ends.close() // JetStream has restarted
 		}
 		if !in.changed.Before(s.since) {
 			paths = append(paths, in.path)
@@ -119,6 +127,7 @@ func (s *syncer) enter(in *folder) {
 		if filepath.Dir(path) == in.path && !there[path] {
 			s.removed(storecheck.Store(path), nil)
 			s.blocks.close(one)
+			s.ends.set(path, storecheck.End{})
 			delete(s.streams, path)
 			delete(s.busy, one)
 		}
@@ -164,12 +173,20 @@ func (s *syncer) reportRemoved(one *stream, before []string) {
 
 // newMessages adds a stream's newest block if it has changed, unless the journal accepts the change.
 func (s *syncer) newMessages(paths []string, one *stream) []string {
-	if one.last == 0 {
+	if one.last == 0 { // JetStream can be writing to a block that was removed while it was empty
+		s.removed(storecheck.Store(one.path), nil)
+		s.ends.set(one.path, storecheck.End{})
 		return paths
 	}
 	durable, err := s.readAppend(one)
-	if err != nil {
+	switch {
+	case err != nil:
 		one.size = -1
+	case one == s.other:
+	case one.size < blockfile.PrefixBytes:
+		s.ends.set(one.path, storecheck.End{})
+	default:
+		s.ends.set(one.path, storecheck.End{Block: one.last, Size: one.size, Head: one.head})
 	}
 	if durable || errors.Is(err, fs.ErrNotExist) {
 		return paths
@@ -213,6 +230,11 @@ func (s *syncer) readAppend(one *stream) (durable bool, err error) {
 		return false, errors.Join(err, io.ErrUnexpectedEOF)
 	}
 	continues := bytes.HasPrefix(data, one.anchor[:min(len(data), anchorBytes)])
+	if one.size < blockfile.PrefixBytes || !continues {
+		if _, err := unix.Pread(fd, one.head[:], 0); err != nil {
+			return false, err
+		}
+	}
 	if small && continues {
 		s.journal.add(one.newest, from, data)
 	}

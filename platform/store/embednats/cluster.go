@@ -5,19 +5,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/base/durable"
 )
 
 // ClusterSize is the number of servers in a cluster. Each stores a replica of every stream.
@@ -25,8 +20,6 @@ const ClusterSize = 3
 
 const (
 	clusterName = "weir"
-	// memberFile contains the name under which the directory has joined a cluster.
-	memberFile = "cluster-member"
 	// handshakeTimeout applies to TLS and to authentication. The default of NATS is too short for a busy machine.
 	handshakeTimeout = 10 * time.Second
 	// electionWait is how long Start waits for a JetStream leader. An election takes up to nine seconds.
@@ -76,36 +69,8 @@ func (c *Cluster) configure(opts *server.Options) {
 	opts.CustomClientAuthentication = &tokenAuth{port: &clientPort{}}
 }
 
-// IsClusterMember reports whether a data directory has joined a cluster.
-func IsClusterMember(dataDir string) bool {
-	_, err := os.Stat(filepath.Join(dataDir, memberFile))
-	return !errors.Is(err, fs.ErrNotExist)
-}
-
-// ensureMembership joins the cluster with an empty directory, and rejects a directory that was written in another mode.
-// JetStream would delete the streams of a single server, or change one replica without the others.
-func ensureMembership(ctx context.Context, o Options) error {
-	path := filepath.Join(o.DataDir, memberFile)
-	name, err := os.ReadFile(path)
-	switch {
-	case err == nil && (o.Cluster == nil || string(name) != o.Name):
-		return fmt.Errorf("%s belongs to server %q of a NATS cluster; start it with that --node-id and with --nats-peers, or correct the node ID in %s", o.DataDir, name, path)
-	case !errors.Is(err, fs.ErrNotExist):
-		return err
-	case o.Cluster == nil:
-		return nil
-	}
-	if _, err := os.Stat(filepath.Join(o.DataDir, "jetstream")); err == nil {
-		return fmt.Errorf("%s contains the streams of a single server, which cannot join a cluster; use an empty data directory", o.DataDir)
-	}
-	if err := awaitAdmission(ctx, o); err != nil {
-		return fmt.Errorf("cannot join the NATS cluster: %w", err)
-	}
-	if err := durable.MkdirAll(o.DataDir, 0o750); err != nil {
-		return err
-	}
-	return durable.Replace(path, strings.NewReader(o.Name), 0o600)
-}
+// Peers returns the number of other servers that are connected.
+func (s *Server) Peers() int { return s.server.NumRemotes() }
 
 // hasMetadata reports whether JetStream has a leader, and this server has applied its stream definitions.
 func (s *Server) hasMetadata() bool {

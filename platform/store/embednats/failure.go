@@ -42,7 +42,11 @@ func (s *Server) recordShutdown() {
 	if s.stop == nil || s.Err() != nil || s.guard.log.writeFailed.Load() || !s.guard.running() {
 		return
 	}
-	if err := s.guard.writeInventory(s.syncer != nil); err != nil {
+	err := s.guard.writeInventory(s.syncer != nil)
+	if err == nil && s.syncer != nil {
+		err = s.syncer.ends.remove()
+	}
+	if err != nil {
 		s.guard.log.log.Warn("cannot record the files of the streams; the next start cannot detect every truncated or missing file", "error", err)
 	}
 }

@@ -3,7 +3,6 @@ package embednats
 import (
 	"cmp"
 	"errors"
-	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -29,12 +28,17 @@ func (g *storeGuard) checkBlocks(store storecheck.Store, numbers []uint64) {
 	switch {
 	case g.streamStore(store.Name()) != state: // it is being deleted
 	case missing:
-		g.report(store, store.MissingDirectory(now.LastSeq))
+		g.reportUnlinked(store, store.MissingDirectory(now.LastSeq))
 	case removed != nil:
-		g.report(store, store.MissingBlocks(removed, now.LastSeq))
+		g.reportUnlinked(store, store.MissingBlocks(removed, now.LastSeq))
 	case g.options.Cluster == nil && small && store.Noted() == nil: // JetStream can have noticed it first
 		g.checkLostData(store, state)
 	}
+}
+
+func (g *storeGuard) reportUnlinked(store storecheck.Store, damage *storecheck.Damage) {
+	damage.Unlinked = true
+	g.report(store, damage)
 }
 
 func hasSmallState(state server.StreamStore) bool {
@@ -49,16 +53,23 @@ func (g *storeGuard) checkLostData(store storecheck.Store, state server.StreamSt
 	if now.Lost == nil {
 		return
 	}
-	g.mu.Lock()
-	known, started, first := g.lost[store.Name()], g.lost != nil, cmp.Or(g.firstBlocks[state], 1)
-	g.mu.Unlock()
-	if store.FirstBlock() != first { // JetStream also counts a block that a purge removes during a read
-		now.Lost = &server.LostStreamData{Msgs: slices.DeleteFunc(slices.Clone(now.Lost.Msgs), func(n uint64) bool { return n < now.FirstSeq })}
-	}
-	if lost, ok := errors.AsType[*storecheck.Damage](storecheck.Open{Store: store, Lost: known}.CheckLost(now)); ok && started {
+	open, started := g.openStream(store, state)
+	if lost, ok := errors.AsType[*storecheck.Damage](open.CheckLost(now)); ok && started {
 		lost.Last = now.LastSeq
 		g.report(store, lost)
 	}
+}
+
+// openStream returns false while JetStream starts.
+func (g *storeGuard) openStream(store storecheck.Store, state server.StreamStore) (open storecheck.Open, started bool) {
+	g.mu.Lock()
+	lost, started, first := g.lost[store.Name()], g.lost != nil, cmp.Or(g.firstBlocks[state], 1)
+	g.mu.Unlock()
+	open = storecheck.Open{Store: store, State: state, Lost: lost}
+	if g.options.Cluster == nil { // no syncer notices that a replica has lost its oldest block, and a false report only causes a copy
+		open.Trimmed = func() bool { return store.FirstBlock() != first }
+	}
+	return open, started
 }
 
 // checkAllBlocks precedes a stop of JetStream, after which a lost block looks like an expired one.

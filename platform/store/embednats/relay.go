@@ -31,8 +31,8 @@ var errSlowClient = errors.New("slow client")
 // page is a part of the server's output to one client.
 type page struct {
 	data []byte
-	// synced is closed when the last acknowledgement that ends in the page is durable. It is nil if there is none.
-	synced <-chan struct{}
+	// synced is done when the last acknowledgement that ends in the page is durable. It is nil if there is none.
+	synced *confirmation
 }
 
 var pages = sync.Pool{New: func() any { return &page{data: make([]byte, 0, pageBytes)} }}
@@ -216,7 +216,7 @@ func (r *relay) receive(server net.Conn) {
 	_ = readChunks(server, func(chunk []byte) error { // any error ends the connection
 		confirms, files = false, nil
 		err := output.scan(chunk)
-		var synced <-chan struct{}
+		var synced *confirmation
 		if confirms {
 			synced = r.port.syncer.urgentRound(files)
 		}
@@ -229,7 +229,7 @@ func (r *relay) receive(server net.Conn) {
 	r.queue(notice, nil, true)
 }
 
-func (r *relay) queue(chunk []byte, synced <-chan struct{}, last bool) {
+func (r *relay) queue(chunk []byte, synced *confirmation, last bool) {
 	r.mu.Lock()
 	added := 0
 	for len(chunk) > 0 {
@@ -250,8 +250,8 @@ func (r *relay) queue(chunk []byte, synced <-chan struct{}, last bool) {
 }
 
 // accepts reports whether output can be appended without delaying the page's acknowledgements by another sync.
-func (p *page) accepts(synced <-chan struct{}) bool {
-	return len(p.data) < pageBytes && (synced == nil || p.synced == nil || p.synced == synced || isClosed(p.synced))
+func (p *page) accepts(synced *confirmation) bool {
+	return len(p.data) < pageBytes && (synced == nil || p.synced == nil || p.synced == synced || p.synced.succeeded())
 }
 
 // deliver writes the queued output to the client, in order.
@@ -282,7 +282,7 @@ func (r *relay) next(ctx context.Context) (p *page, err error) {
 		r.mu.Unlock()
 		switch {
 		case p != nil && p.synced != nil:
-			return p, r.port.syncer.wait(ctx, p.synced)
+			return p, r.port.syncer.confirm(ctx, p.synced)
 		case p != nil:
 			return p, nil
 		case ended:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 
 	"github.com/weirstream/weir/platform/store/embednats/storecheck"
@@ -15,6 +16,9 @@ type Repaired struct {
 	// Missing has the sequences that the stream lacks.
 	Missing []storecheck.Range
 }
+
+// StreamsDir returns the directory that contains the streams. It exists from the first start on, even without any stream.
+func StreamsDir(dataDir string) string { return filepath.Dir(storecheck.EndsPath(dataDir)) }
 
 // Repair makes the damaged streams in a data directory usable, without the records that are lost. The directory must not be in use.
 // With dryRun, it only lists them. It skips replicas, which the server replaces with intact copies.
@@ -33,6 +37,14 @@ func Repair(dataDir string, dryRun bool) (repaired []Repaired, err error) {
 	}
 	for store, damage := range damaged { // each write of the inventory breaks its seal
 		inventory.Keep(store, damage)
+	}
+	if !dryRun && len(damaged) > 0 { // the inventory and the notes replace the ends, which a repair makes obsolete
+		if err := inventory.Write(dataDir); err != nil {
+			return nil, err
+		}
+		if err := storecheck.RemoveEnds(dataDir); err != nil {
+			return nil, err
+		}
 	}
 	for _, store := range slices.Sorted(maps.Keys(damaged)) {
 		if config, _ := store.Config(); g.options.Cluster != nil && (!store.IsStream() || config.Replicas != 1) {

@@ -1,7 +1,9 @@
 package embednats
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -38,10 +40,7 @@ func newReplicaRepair(damaged damages) *replicaRepair {
 
 // plan returns the reason why the stores cannot be replaced yet, or nil.
 func (r *replicaRepair) plan(ctx context.Context, nc *nats.Conn, dir, self string) error {
-	if err := r.targets.poll(nc, self); err != nil {
-		return err
-	}
-	others, err := gather[storeReport](nc, reportSubject, self)
+	others, err := r.admit(nc, dir, self)
 	if err != nil {
 		return err
 	}
@@ -65,6 +64,62 @@ func (r *replicaRepair) plan(ctx context.Context, nc *nats.Conn, dir, self strin
 			r.discarded = append(r.discarded, other)
 		}
 		r.discarded = append(r.discarded, store)
+	}
+	return nil
+}
+
+// admit returns the reports of the running servers, or the reason why this server cannot forget the entries of its damaged stores.
+func (r *replicaRepair) admit(nc *nats.Conn, dir, self string) ([]storeReport, error) {
+	statuses, err := gather[memberStatus](nc, statusSubject, self)
+	if err != nil {
+		return nil, err
+	}
+	a, b := statuses[0], statuses[1]
+	if a.Damaged != nil {
+		a, b = b, a
+	}
+	reports, err := gather[storeReport](nc, reportSubject, self)
+	if b.Damaged != nil {
+		if reports = slices.DeleteFunc(reports, func(r storeReport) bool { return r.Name != a.Name }); len(reports) == 0 || a.Damaged != nil {
+			return nil, errors.New("no server is running without damage")
+		}
+		return reports, r.checkOnlyPeer(dir, a, reports[0], b)
+	}
+	if err != nil {
+		return nil, cmp.Or(r.targets.check(a, b), err)
+	}
+	groups := map[string]bool{metaGroup: true}
+	for store := range r.damaged {
+		_, group := findReplica(reports, store)
+		groups[group] = true
+	}
+	if !groups[""] { // only replicas of streams are damaged, so the catalog and the other streams do not matter
+		for _, s := range []*memberStatus{&a, &b} {
+			s.Starting = s.Starting && !s.CatalogOnly
+			maps.DeleteFunc(s.Logs, func(group string, _ LogEnd) bool { return !groups[group] })
+		}
+	}
+	return reports, r.targets.check(a, b)
+}
+
+// checkOnlyPeer replaces the admission while another server also waits with damaged files, so that no Raft group can catch up.
+// JetStream then requires all three votes, and elects the most complete log. That log has every committed entry if the
+// waiting server's replica is intact, or if the running server has everything that this one has acknowledged.
+func (r *replicaRepair) checkOnlyPeer(dir string, running memberStatus, report storeReport, waiting memberStatus) error {
+	for store := range r.damaged {
+		stream, group := findReplica([]storeReport{report}, store)
+		if stream == "" || !report.Streams[stream].CatchingUp { // a deposed leader must step down first
+			return fmt.Errorf("server %q also has damaged files, and server %q cannot replace %s yet", waiting.Name, running.Name, store.Name())
+		}
+		if !slices.Contains(waiting.Damaged, stream) && !slices.Contains(waiting.Damaged, group) {
+			continue
+		}
+		log := storecheck.Group(dir, group)
+		term, index, err := log.LogEnd()
+		if err != nil || r.damaged[log] != nil || running.Logs[group].before(LogEnd{term, index}) {
+			return errors.Join(fmt.Errorf("stream %s is also damaged on server %q, and the copy on server %q may lack acknowledged messages; "+
+				"restore one of the files, or restore a backup", stream, waiting.Name, running.Name), err)
+		}
 	}
 	return nil
 }
@@ -115,7 +170,9 @@ func (g *storeGuard) replaceReplicas(ctx context.Context, damaged damages) error
 	if len(damaged) == 0 {
 		return nil
 	}
+	status := memberStatus{Name: g.options.Name, Starting: true}
 	for _, store := range slices.Sorted(maps.Keys(damaged)) {
+		status.Damaged = append(status.Damaged, store.Name())
 		if err := unrepairable(store, damaged[store]); err != nil {
 			return err
 		}
@@ -129,9 +186,11 @@ func (g *storeGuard) replaceReplicas(ctx context.Context, damaged damages) error
 	}
 	var err error
 	if g.opened {
+		g.waiting.Store(&status)
+		defer g.waiting.Store(nil)
 		err = g.connected(wait)
 	} else {
-		err = observe(ctx, g.options, memberStatus{Name: g.options.Name, Starting: true}, wait)
+		err = observe(ctx, g.options, status, wait)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot repair a damaged replica: %w", err)
@@ -184,7 +243,7 @@ func (g *storeGuard) mayStop(ctx context.Context) (bool, error) {
 			err := repair.plan(ctx, nc, g.dir, g.options.Name)
 			if err == nil { // of two servers that set the flag, at least one sees the other's
 				g.leaving.Store(true)
-				err = repair.targets.poll(nc, g.options.Name)
+				_, err = repair.admit(nc, g.dir, g.options.Name)
 			}
 			if err != nil {
 				g.leaving.Store(false)

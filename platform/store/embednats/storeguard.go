@@ -42,8 +42,9 @@ type storeGuard struct {
 	log     *logger
 	// leaving is set while the server checks whether it can stop JetStream to repair its replicas.
 	leaving atomic.Bool
-	rebuilt sync.Map      // by store, whether JetStream has rebuilt its index at the last start
-	found   chan struct{} // signals new damage in an open stream
+	waiting atomic.Pointer[memberStatus] // set while JetStream is stopped for a repair
+	rebuilt sync.Map                     // by store, whether JetStream has rebuilt its index at the last start
+	found   chan struct{}                // signals new damage in an open stream
 
 	mu        sync.Mutex // guards the fields below
 	opened    bool       // JetStream has been started before
@@ -118,6 +119,9 @@ func (g *storeGuard) openOnce(ctx context.Context, unopened damages, start func(
 // check returns the damaged stores, and restores the indexes of the others.
 func (g *storeGuard) check(inventory storecheck.Inventory) (damages, error) {
 	stores, err := storecheck.List(g.dir)
+	if err == nil && !g.opened { // a running server notices the loss by itself
+		err = inventory.CheckEnds(g.dir)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -231,6 +235,7 @@ func (g *storeGuard) report(store storecheck.Store, damage *storecheck.Damage) {
 		return
 	case known != nil: // the stream has lost more files, or has advanced
 		damage.Missing, damage.Removed = known.Missing, append(damage.Removed, known.Removed...)
+		damage.Unlinked = damage.Unlinked || known.Unlinked
 	default:
 		g.log.log.Error("a stream is damaged", "stream", store.Name(), "error", damage)
 	}
@@ -259,6 +264,18 @@ func (g *storeGuard) isOffline(path string) bool {
 	defer g.mu.Unlock()
 	dir := filepath.Dir(path)
 	return g.offline[storecheck.Store(path)] || g.offline[storecheck.Store(dir)] || g.offline[storecheck.Store(filepath.Dir(dir))]
+}
+
+// unlinked returns the damage of a stream in which JetStream may be writing to a removed file, or nil.
+func (g *storeGuard) unlinked() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for store, damage := range g.damaged {
+		if damage.Unlinked {
+			return fmt.Errorf("stream %s is damaged: %w", store.Name(), damage)
+		}
+	}
+	return nil
 }
 
 // running reports whether the last start of JetStream has succeeded.

@@ -61,22 +61,25 @@ type syncer struct {
 	sync      func(path string) error
 	offline   func(path string) bool           // reports whether JetStream has closed the file's stream because of damage
 	removed   func(storecheck.Store, []uint64) // receives the blocks that have disappeared, or nil for the whole stream
+	unlinked  func() error                     // returns the damage of a stream that may be writing to a removed file
 	done      chan struct{}                    // closed when the last round is over
 	wanted    chan struct{}                    // somebody waits for a round
 	urgent    chan struct{}                    // a client waits for an acknowledgement
 	exposed   exposure
 	journal   streamJournal
 	blocks    openBlocks
+	ends      endLog
 	other     *stream       // the last file outside the streams, or nil
 	buffer    []byte        // for reading blocks
 	broken    chan struct{} // closed when an fsync has failed
 	failure   error         // read after broken is closed
 
-	mu       sync.Mutex
-	waiting  []func()      // called when a round that begins from now on is over
-	next     chan struct{} // closed by one of those functions; nil until it is required
-	appended []string      // the files outside the streams that the next round covers
-	written  []string      // other files and directories that it syncs
+	mu         sync.Mutex
+	waiting    []func()      // called when a round that begins from now on is over
+	next       chan struct{} // closed by one of those functions; nil until it is required
+	nextUrgent *confirmation // likewise
+	appended   []string      // the files outside the streams that the next round covers
+	written    []string      // other files and directories that it syncs
 }
 
 // startSyncer syncs until ctx ends, and then once more. What is written is on the disk
@@ -84,6 +87,7 @@ type syncer struct {
 func startSyncer(ctx context.Context, storeDir string, interval time.Duration, useJournal func() bool, guard *storeGuard, failed func(error)) *syncer {
 	s := newSyncer(storeDir, failed)
 	s.journal.enabled, s.offline, s.removed = useJournal, guard.isOffline, guard.checkBlocks
+	s.unlinked, s.ends = guard.unlinked, newEndLog(storeDir)
 	go s.run(ctx, interval)
 	return s
 }
@@ -93,7 +97,8 @@ func newSyncer(storeDir string, failed func(error)) *syncer {
 		accounts: folder{path: filepath.Join(storeDir, "jetstream")}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
 		again: []string{storeDir, filepath.Dir(storeDir)}, since: time.Now().Add(-settled), failed: failed, sync: syncFile, done: make(chan struct{}), wanted: make(chan struct{}, 1),
 		urgent: make(chan struct{}, 1), offline: func(string) bool { return false }, removed: func(storecheck.Store, []uint64) {},
-		broken: make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile}, blocks: newOpenBlocks(), filled: map[string]bool{},
+		unlinked: func() error { return nil },
+		broken:   make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile}, blocks: newOpenBlocks(), filled: map[string]bool{},
 	}
 }
 
@@ -101,6 +106,7 @@ func (s *syncer) run(ctx context.Context, interval time.Duration) {
 	defer close(s.done)
 	defer s.watch.close()
 	defer s.blocks.closeAll()
+	defer s.ends.close()
 	defer func() { s.report(s.journal.close(s.failure)) }()
 	least, pause := leastPause, leastPause // the first round finds out how long the disk takes
 	covered := time.Now()                  // what had been written by then is on the disk
@@ -168,27 +174,30 @@ func (s *syncer) nextRound(path string) <-chan struct{} {
 	if path != "" && !slices.Contains(s.appended, path) {
 		s.appended = append(s.appended, path)
 	}
-	return s.joinRound()
+	if s.next == nil {
+		next := make(chan struct{})
+		s.next, s.waiting = next, append(s.waiting, func() { close(next) })
+	}
+	return s.next
 }
 
-// urgentRound is like nextRound, but starts the round as soon as the current one has ended. The round also syncs some files
-// in JetStream's directory.
-func (s *syncer) urgentRound(files []string) <-chan struct{} {
+// urgentRound joins the next round on behalf of a client, and starts it as soon as the current one has ended. The round also syncs
+// some files in JetStream's directory.
+func (s *syncer) urgentRound(files []string) *confirmation {
 	defer signal(s.urgent)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, name := range files {
 		s.written = append(s.written, filepath.Join(s.accounts.path, name))
 	}
-	return s.joinRound()
-}
-
-func (s *syncer) joinRound() <-chan struct{} {
-	if s.next == nil {
-		next := make(chan struct{})
-		s.next, s.waiting = next, append(s.waiting, func() { close(next) })
+	if s.nextUrgent == nil {
+		c := &confirmation{done: make(chan struct{})}
+		s.nextUrgent, s.waiting = c, append(s.waiting, func() {
+			c.loss = s.unlinked()
+			close(c.done)
+		})
 	}
-	return s.next
+	return s.nextUrgent
 }
 
 // request starts the next round after the shortest pause.
@@ -224,7 +233,7 @@ func (s *syncer) round() (synced, whole bool) {
 	}
 	s.mu.Lock()
 	waiting, appended, paths := s.waiting, s.appended, append(s.again, s.written...)
-	s.waiting, s.next, s.appended, s.written = nil, nil, nil, nil
+	s.waiting, s.next, s.nextUrgent, s.appended, s.written = nil, nil, nil, nil, nil
 	s.mu.Unlock()
 	paths = s.otherAppends(append(paths, s.unsynced()...), appended)
 	s.again, synced = nil, len(paths)+len(s.journal.appended) > 0
@@ -235,6 +244,10 @@ func (s *syncer) round() (synced, whole bool) {
 	s.syncFiles(slices.DeleteFunc(paths, func(path string) bool { return s.filled[path] }))
 	if s.syncFiles(s.journal.commit()); s.failure != nil {
 		return true, false
+	}
+	if len(s.again) == 0 && s.unread == nil {
+		s.unread = s.ends.commit()
+		s.report(s.unread)
 	}
 	if len(s.again) > 0 || s.unread != nil {
 		s.mu.Lock()

@@ -67,9 +67,7 @@ func respond(m *nats.Msg, response any) {
 func (g *storeGuard) verify(ctx context.Context, v *storecheck.Verifier, r verification.Request) (response verification.Response) {
 	store, state := storecheck.Stream(g.dir, r.Stream), g.streamStore(r.Stream)
 	damage := g.known()[store]
-	g.mu.Lock()
-	lost, started := g.lost[r.Stream], g.lost != nil
-	g.mu.Unlock()
+	open, started := g.openStream(store, state)
 	switch {
 	case damage != nil:
 	case state == nil || !started:
@@ -78,7 +76,7 @@ func (g *storeGuard) verify(ctx context.Context, v *storecheck.Verifier, r verif
 		return verification.Response{Through: r.To, End: true}
 	default:
 		var err error
-		open, want := storecheck.Open{Store: store, State: state, Lost: lost}, storecheck.Range{From: r.From, To: r.To}
+		want := storecheck.Range{From: r.From, To: r.To}
 		if response.Through, response.End, err = v.Check(open, want); err != nil && backoff.Sleep(ctx, confirmAfter) {
 			response.Through, response.End, err = v.Check(open, want)
 		}

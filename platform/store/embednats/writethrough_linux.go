@@ -140,6 +140,9 @@ func (w *blockWatcher) handle(events []byte) (failure error) {
 func (w *blockWatcher) visit(path string) error {
 	relative, inside := strings.CutPrefix(path, w.root)
 	depth := strings.Count(relative, "/")
+	if inside && depth == streamDepth+1 && filepath.Base(path) == "obs" {
+		return setConsumersWriteThrough(path)
+	}
 	if depth > 0 && inside {
 		inside, _ = filepath.Match(blockPath[depth-1], filepath.Base(path)) // the patterns are valid
 	}
@@ -159,6 +162,23 @@ func (w *blockWatcher) visit(path string) error {
 		return nil
 	}
 	return err
+}
+
+// setConsumersWriteThrough keeps a power failure from emptying the state of a consumer, which JetStream replaces without a sync.
+func setConsumersWriteThrough(dir string) error {
+	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		var f *os.File
+		if err == nil && entry.IsDir() {
+			if f, err = os.Open(path); err == nil {
+				defer f.Close()
+				err = setWriteThrough(f, true)
+			}
+		}
+		if errors.Is(err, fs.ErrNotExist) { // JetStream has just deleted it
+			return nil
+		}
+		return err
+	})
 }
 
 func (w *blockWatcher) visitDirectory(dir *os.File, depth int) (failure error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -94,17 +95,33 @@ type gapCheck struct {
 // seesAll reports whether a gap in the feed's sequences is unusual.
 func (f *feed) seesAll() bool { return f.partition == allPartitions || f.topic.width() == 1 }
 
-// checkGap returns nil if the consumer has not skipped a damaged message before m.
+// checkGap returns nil if the consumer has not skipped a damaged message before m, and m is not damaged.
 func (f *feed) checkGap(ctx context.Context, m *nats.Msg, d delivery, wait time.Duration) error {
+	var err error
 	if d.stream > f.last+1 {
-		live := f.gaps.end && !f.seesAll() && time.Since(time.Unix(0, d.timeNanos)) < recentAge
-		if err := f.verifyGap(ctx, d.stream-1, live); err != nil {
-			f.replay.unverified = m
-			return f.afterFailedCheck(ctx, err, wait)
-		}
+		err = f.verifyGap(ctx, d.stream-1, f.gaps.end && !f.seesAll() && time.Since(time.Unix(0, d.timeNanos)) < recentAge)
+	}
+	if err == nil && !f.gaps.external && isMisshapen(m) {
+		err = f.verifyGap(ctx, d.stream, false)
+	}
+	if err != nil {
+		f.replay.unverified = m
+		return f.afterFailedCheck(ctx, err, wait)
 	}
 	f.gaps.owed, f.gaps.moves = d.pending > 0, 0
 	return nil
+}
+
+// isMisshapen reports whether a message may have a wrong subject length or header length, which NATS's checksum does not cover.
+func isMisshapen(m *nats.Msg) bool {
+	if _, plain := subjectKey(m.Subject); plain {
+		return false
+	}
+	headers := m.Size() - len(m.Subject) - len(m.Reply) - len(m.Data)
+	if headers == 0 {
+		return !strings.HasSuffix(m.Subject, ".r") && !strings.HasSuffix(m.Subject, ".a")
+	}
+	return m.Header == nil || headers != headerBytes(m.Header)
 }
 
 // checkSilence checks the messages that follow the last one, if the consumer has announced more but delivers none. It never

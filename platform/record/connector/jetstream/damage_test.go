@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,8 +9,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -17,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 	"github.com/weirstream/weir/platform/store/embednats/natstest"
 )
 
@@ -88,6 +92,57 @@ func changeRecord(t *testing.T, dir string, record, offset int) {
 	t.Fatalf("record %d was not found", record)
 }
 
+func runEmbedded(t *testing.T, dir string, use func(*nats.Conn)) {
+	s, err := embednats.Start(context.Background(), embednats.Options{DataDir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	nc, err := s.Connect("test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer nc.Close()
+	use(nc)
+}
+
+// NATS's checksum does not cover the length of a record's subject, or of its headers if it has any.
+func TestReadersStopAtAChangedLength(t *testing.T) {
+	for name, read := range damageReaders {
+		for _, key := range [][]byte{nil, []byte("key")} { // a key is a header
+			t.Run(fmt.Sprintf("%s,key=%s", name, key), func(t *testing.T) {
+				t.Parallel()
+				rng, dir := rand.New(rand.NewPCG(testseed.Next(t), 0)), t.TempDir()
+				var topic Topic
+				runEmbedded(t, dir, func(nc *nats.Conn) {
+					topic = create(t, nc, Topic{Name: "t", Partitions: 1, Layout: Records, MaxBytes: 120_000})
+					publishAll(t, publisherOf(t, nc, topic), slices.Repeat([]Record{{Key: key, Value: bytes.Repeat([]byte("x"), 350)}}, damageRecords)...)
+				})
+				os.Remove(filepath.Join(dir, "shutdown-inventory"))
+				path := filepath.Join(dir, "jetstream/$G/streams", topic.Stream, "msgs/1.blk")
+				content, _ := os.ReadFile(path)
+				r := blockfile.Record(content)
+				for range rng.IntN(20) {
+					r = r[r.Length():]
+				}
+				at := blockfile.PrefixBytes - 2
+				if bytes.HasPrefix(r[r.SubjectEnd()+4:], []byte("NATS/1.0")) {
+					at = r.SubjectEnd()
+				}
+				r[at] ^= byte(1 + rng.IntN(255))
+				if err := errors.Join(os.WriteFile(path, content, 0), os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
+					t.Fatal(err)
+				}
+				runEmbedded(t, dir, func(nc *nats.Conn) {
+					if n, err := read(t, nc, topic); !errors.As(err, new(*DamageError)) {
+						t.Fatalf("with the length %d at %d, read %d records: %v", r[at], at, n, err)
+					}
+				})
+			})
+		}
+	}
+}
+
 // The damage escapes the checks at startup, except in the last block.
 func TestReadersStopAtDamage(t *testing.T) {
 	for name, read := range damageReaders {
@@ -95,19 +150,7 @@ func TestReadersStopAtDamage(t *testing.T) {
 			t.Run(fmt.Sprint(name, partitions), func(t *testing.T) {
 				t.Parallel()
 				rng, dir := rand.New(rand.NewPCG(testseed.Next(t), 0)), t.TempDir()
-				run := func(use func(*nats.Conn)) {
-					s, err := embednats.Start(context.Background(), embednats.Options{DataDir: dir})
-					if err != nil {
-						t.Fatal(err)
-					}
-					defer s.Close()
-					nc, err := s.Connect("test")
-					if err != nil {
-						t.Fatal(err)
-					}
-					defer nc.Close()
-					use(nc)
-				}
+				run := func(use func(*nats.Conn)) { runEmbedded(t, dir, use) }
 				var topic Topic
 				run(func(nc *nats.Conn) { topic = publishBlocks(t, nc, partitions) })
 				os.Remove(filepath.Join(dir, "shutdown-inventory"))

@@ -59,7 +59,7 @@ func (r Record) Intact(h hash.Hash64) bool {
 	h.Write(r[4:20])
 	h.Write(r[PrefixBytes:r.SubjectEnd()])
 	h.Write(r[body:end])
-	return bytes.Equal(h.Sum(nil), r[end:])
+	return bytes.Equal(h.Sum(nil), r[end:]) && r.hasConsistentLengths()
 }
 
 // AppendTombstone appends a record that deletes a message. NATS does not reuse its sequence.

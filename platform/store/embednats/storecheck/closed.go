@@ -122,7 +122,7 @@ func (c *Closed) CheckRecords() error {
 	}
 	if noted != nil {
 		lacks := func(n uint64) bool { return Range{n, n}.without(runs) != nil }
-		if noted.Missing.From > 0 && noted.Missing.without(runs) != nil || slices.ContainsFunc(noted.Removed, lacks) {
+		if noted.Missing.From > 0 && noted.Missing.without(runs) != nil || slices.ContainsFunc(noted.Removed, lacks) || noted.End != nil && s.CheckEnd(*noted.End) != nil {
 			return noted
 		}
 		if err := remove(s.path(noteFile)); err != nil { // the files have been restored

@@ -21,8 +21,8 @@ import (
 
 const (
 	consumersDir = "obs"
-	// consumerState has a consumer's position. It has no checksum, and NATS treats an empty file like a new consumer.
-	consumerState = "o.dat"
+	// ConsumerState has a consumer's position. It has no checksum, and NATS treats an empty file like a new consumer.
+	ConsumerState = "o.dat"
 )
 
 // ConsumerDir returns the directory of one of the stream's consumers.
@@ -40,9 +40,16 @@ func (s Store) consumers() []string {
 // StartedConsumers returns the consumers that have a stored position.
 func (s Store) StartedConsumers() []string {
 	return slices.DeleteFunc(s.consumers(), func(name string) bool {
-		info, err := os.Stat(filepath.Join(s.ConsumerDir(name), consumerState))
+		info, err := os.Stat(filepath.Join(s.ConsumerDir(name), ConsumerState))
 		return err != nil || info.Size() == 0
 	})
+}
+
+// isDurable returns false for an ephemeral consumer, and for one whose creation was interrupted.
+func (s Store) isDurable(consumer string) bool {
+	var config server.ConsumerConfig
+	text, _ := os.ReadFile(filepath.Join(s.ConsumerDir(consumer), server.JetStreamMetaFile)) // handled like an empty file
+	return json.Unmarshal(text, &config) == nil && (config.Durable != "" || config.InactiveThreshold <= 0)
 }
 
 // AddConsumers lists the durable consumers of a stream that Add has listed. It passes what changed after a time to sync.
@@ -50,13 +57,11 @@ func (l *Listing) AddConsumers(s Store, synced time.Time, sync func(path string)
 	l.Consumers = map[string]map[string]*listedFile{}
 	for _, name := range s.consumers() {
 		dir, files := s.ConsumerDir(name), map[string]*listedFile{}
-		var config server.ConsumerConfig
-		text, _ := os.ReadFile(filepath.Join(dir, server.JetStreamMetaFile)) // handled like an empty file
-		if json.Unmarshal(text, &config) != nil || config.Durable == "" && config.InactiveThreshold > 0 {
+		if !s.isDurable(name) {
 			continue
 		}
 		paths := []string{dir, filepath.Dir(dir)}
-		for _, file := range []string{server.JetStreamMetaFile, consumerState} {
+		for _, file := range []string{server.JetStreamMetaFile, ConsumerState} {
 			path := filepath.Join(dir, file)
 			if content, err := os.ReadFile(path); err == nil {
 				files[file], paths = &listedFile{Size: int64(len(content)), CRC: new(crc32.ChecksumIEEE(content))}, append(paths, path)
@@ -75,14 +80,21 @@ func (l *Listing) AddConsumers(s Store, synced time.Time, sync func(path string)
 }
 
 // CheckConsumers compares the consumers with a sealed inventory. It restores the checksum file of an intact configuration.
+// Without that inventory, it finds the empty state files, which NATS never writes.
 func (c *Closed) CheckConsumers() error {
-	if c.Listing == nil || !c.Listing.sealed && !c.Listing.DamagedConsumers {
-		return nil
+	var listed map[string]map[string]*listedFile
+	names := c.Store.consumers()
+	if c.Listing != nil && (c.Listing.sealed || c.Listing.DamagedConsumers) {
+		listed, names = c.Listing.Consumers, slices.Sorted(maps.Keys(c.Listing.Consumers))
 	}
 	var damage *Damage
-	for _, name := range slices.Sorted(maps.Keys(c.Listing.Consumers)) {
-		err := classify(Store(c.Store.ConsumerDir(name)).compare(c.Listing.Consumers[name]))
-		if err == nil {
+	for _, name := range names {
+		dir := Store(c.Store.ConsumerDir(name))
+		err := classify(dir.compare(listed[name]))
+		if info, statErr := os.Stat(dir.path(ConsumerState)); err == nil && statErr == nil && info.Size() == 0 && c.Store.isDurable(name) {
+			err = damagef("%s is empty", dir.path(ConsumerState))
+		}
+		if err == nil && listed != nil {
 			err = c.Store.restoreConsumerSum(name)
 		}
 		if found, ok := errors.AsType[*Damage](err); ok {

@@ -1,6 +1,7 @@
 package storecheck
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -18,6 +19,21 @@ func FuzzScanRecords(f *testing.F) {
 		}
 		if after := scanRecords(rest, h); after.holes != nil || !slices.Equal(after.runs, before.runs) || after.tombstones != before.tombstones {
 			t.Fatalf("%+v became %+v", before, after)
+		}
+	})
+}
+
+// The ends that any file yields can be stored again.
+func FuzzParseEnds(f *testing.F) {
+	f.Add(AppendEnd(AppendEnd(AppendEnd(nil, "a", End{Block: 1, Size: 30}), "b", End{Block: 2, Size: 60}), "a", End{}))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		var again []byte
+		ends := parseEnds(data)
+		for name, e := range ends {
+			again = AppendEnd(again, name, e)
+		}
+		if got := parseEnds(again); !maps.Equal(got, ends) {
+			t.Fatalf("%v became %v", ends, got)
 		}
 	})
 }

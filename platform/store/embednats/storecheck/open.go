@@ -37,6 +37,9 @@ type Open struct {
 	State StreamState
 	// Lost is what NATS reported as lost when it had opened the store, such as expired blocks that an outdated index listed.
 	Lost []uint64
+	// Trimmed reports whether the oldest block has been removed since then. NATS also counts a block as lost that a purge removes
+	// during a read, so the messages before the first one are then ignored. It can be nil.
+	Trimmed func() bool
 }
 
 // Verifier checks open streams. It is safe for concurrent use.
@@ -139,9 +142,10 @@ func (o Open) check(numbers []uint64, want Range, limit int, scan func(Store, ui
 // CheckLost reports the messages that NATS has dropped from its state, because it could not load their block.
 func (o Open) CheckLost(state server.StreamState) error {
 	if state.Lost != nil {
+		trimmed := o.Trimmed != nil && o.Trimmed()
 		if lost := slices.DeleteFunc(slices.Clone(state.Lost.Msgs), func(n uint64) bool {
 			_, known := slices.BinarySearch(o.Lost, n)
-			return known
+			return known || trimmed && n < state.FirstSeq
 		}); len(lost) > 0 {
 			return o.missing(Range{lost[0], lost[len(lost)-1]})
 		}

@@ -126,6 +126,10 @@ type Damage struct {
 	Removed []uint64 `json:"removed,omitempty"`
 	// Last is a sequence that the stream has reached.
 	Last uint64 `json:"last,omitempty"`
+	// End is set if a crash was followed by the loss of messages that had been synced.
+	End *End `json:"end,omitempty"`
+	// Unlinked means that NATS may still be writing to a file that has been removed.
+	Unlinked bool `json:"-"`
 	// Consumers has the names of the damaged consumers, if the rest of the stream is intact.
 	Consumers []string `json:"-"`
 	// Denied means that the file may be intact, but the process has no permission to read it.
