@@ -50,6 +50,15 @@ func (s *Service) remake(ctx context.Context, t jetstream.Topic) error {
 	return err
 }
 
+// RestoreReplicas calls jetstream.RestoreReplicas for all topics.
+func (s *Service) RestoreReplicas(ctx context.Context, shared ...string) (changed []string, err error) {
+	var topics []jetstream.Topic
+	for t := range s.options.Node.View().Topics("") {
+		topics = append(topics, s.today(t))
+	}
+	return jetstream.RestoreReplicas(ctx, s.options.Conn, topics, shared...)
+}
+
 // Single returns the name of a topic with only one replica, or an empty string.
 func (s *Service) Single(ctx context.Context) string {
 	s.mu.Lock()

@@ -108,3 +108,40 @@ func TestOneNATSServerKeepsOneReplica(t *testing.T) {
 		t.Errorf("three copies: %v", err)
 	}
 }
+
+func TestStreamsThatWereCreatedWithOneReplicaRegainTheOthers(t *testing.T) {
+	t.Parallel()
+	s := serviceOn(t, natstest.Cluster(t))
+	js, err := nats_js.New(s.Conn())
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(nil, err)
+	must(s.Create(t.Context(), &weirv1.CreateTopicRequest{Name: "one", Replicas: 1}))
+	must(s.options.Node.Propose(t.Context(), &catalog.CreateTopic{
+		At: 1, Namespace: "default", Name: "letters", Stream: jetstream.StreamName("default", "letters"), Partitions: 1, Layout: catalog.LayoutFrames, Replicas: 3,
+	}))
+	letters, _ := s.Topic("default", "letters")
+	letters.Replicas = 1 // as while a server is down
+	must(nil, jetstream.Create(t.Context(), s.Conn(), letters))
+	must(js.Publish(t.Context(), letters.Normalize().PublicSubject("k"), nil))
+	for _, name := range []string{"shared", "foreign"} {
+		must(js.CreateStream(t.Context(), nats_js.StreamConfig{Name: name}))
+	}
+	want := map[string]int{jetstream.StreamName("default", "one"): 1, letters.Stream: 3, "shared": 3, "foreign": 1}
+	for deadline := time.Now().Add(time.Minute); len(want) > 0; time.Sleep(50 * time.Millisecond) {
+		_, err := s.RestoreReplicas(t.Context(), "shared", "missing")
+		for name, replicas := range want {
+			if stream, err := js.Stream(t.Context(), name); err == nil && (replicas == 1 || name == "shared" || stream.CachedInfo().State.Msgs == 1) &&
+				stream.CachedInfo().Config.Replicas == replicas && len(stream.CachedInfo().Cluster.Replicas) == replicas-1 {
+				delete(want, name)
+			}
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("streams do not have the replicas %v: %v", want, err)
+		}
+	}
+}

@@ -53,7 +53,7 @@ type Options struct {
 	AlwaysReplicate bool
 	// Trouble says why streams refuse messages; empty, or nil: they do not.
 	Trouble func() string
-	// DiskFull reports whether the disk that stores all streams is full. It can be nil.
+	// DiskFull reports whether full disks keep the embedded NATS from storing records. It can be nil.
 	DiskFull func() bool
 	// Sync waits until the changes to streams are durable. It can be nil.
 	Sync func(context.Context) error

@@ -67,10 +67,10 @@ func createAnnouncements(ctx context.Context, nc *nats.Conn, topicReplicas int) 
 	}
 	config := nats_js.StreamConfig{
 		Name: announcementStream, Description: "Weir: the current version of each tiered topic's history", Subjects: []string{announcementRoot + ">"},
-		Storage: nats_js.FileStorage, Replicas: 3, MaxMsgsPerSubject: 1,
+		Storage: nats_js.FileStorage, Replicas: sharedReplicas, MaxMsgsPerSubject: 1,
 	}
 	err = natslimits.CreateStream(ctx, js, config, announcementBytes)
-	if rejected, ok := errors.AsType[*nats_js.APIError](err); ok && (rejected.ErrorCode == noPeers || rejected.ErrorCode == noReplicas) && topicReplicas < config.Replicas {
+	if hasFewServers(err) && topicReplicas < config.Replicas {
 		config.Replicas = 1
 		err = natslimits.CreateStream(ctx, js, config, announcementBytes)
 	}

@@ -18,7 +18,7 @@ type copyLimit struct {
 	last   uint64
 	bytes  int64
 	minAge time.Duration
-	// keepsIDs leaves records with a deduplication ID for DuplicateWindow. After a restart, NATS knows only the IDs in the stream.
+	// keepsIDs leaves records with a deduplication ID for DuplicateWindow. Otherwise, their IDs go to movedKeysStream.
 	keepsIDs bool
 }
 
@@ -32,9 +32,15 @@ const (
 )
 
 // copyStream appends the messages of a shard's stream that follow the edited archive.
-func (t Topic) copyStream(ctx context.Context, nc *nats.Conn, e *topicarchive.Editor, limit copyLimit) error {
+func (t Topic) copyStream(ctx context.Context, nc *nats.Conn, e *topicarchive.Editor, limit copyLimit) (err error) {
 	f := &feed{nc: nc, topic: t, partition: allPartitions, timer: time.NewTimer(time.Hour), streamOnly: true}
 	defer f.close()
+	var keys []string
+	defer func() {
+		if err == nil {
+			err = t.storeMovedKeys(ctx, nc, keys)
+		}
+	}()
 	if err := f.start(ctx, startAt{sequence: e.Last + 1}); err != nil {
 		return err
 	}
@@ -48,8 +54,11 @@ func (t Topic) copyStream(ctx context.Context, nc *nats.Conn, e *topicarchive.Ed
 		if err != nil || m == nil || d.timeNanos > newest {
 			return err
 		}
-		if limit.keepsIDs && t.isOnceSubject(m.Subject) && time.Since(time.Unix(0, d.timeNanos)) < DuplicateWindow {
-			return nil
+		if t.isOnceSubject(m.Subject) && time.Since(time.Unix(0, d.timeNanos)) < DuplicateWindow {
+			if limit.keepsIDs {
+				return nil
+			}
+			keys = append(keys, m.Subject)
 		}
 		if err := t.copyMessage(ctx, e, m, d); err != nil {
 			return err

@@ -51,7 +51,10 @@ func PublishOnce(ctx context.Context, nc *nats.Conn, t Topic, rec Record, id str
 	setRecord(h, r, rec.timed())
 	subject := t.onceSubject(partition, id)
 	if t.Tiering != nil {
-		h.Set(nats_js.MsgIDHeader, subject)
+		if moved, err := t.hasMovedKey(ctx, nc, subject); err != nil || moved {
+			return moved, err
+		}
+		h.Set(nats_js.MsgIDHeader, subject) // covers a move after that check
 	}
 	ack, err := t.publishWithRetry(ctx, js, &nats.Msg{Subject: subject, Header: h, Data: rec.Value}, true, nats_js.WithExpectLastSequencePerSubject(0))
 	if api := (*nats_js.APIError)(nil); errors.As(err, &api) && api.ErrorCode == nats_js.JSErrCodeStreamWrongLastSequence {

@@ -129,14 +129,13 @@ func (t Topic) create(ctx context.Context, nc *nats.Conn) error {
 	if errors.Is(err, nats_js.ErrStreamNameAlreadyInUse) {
 		return fmt.Errorf("cannot create topic %s: stream %s: %w; delete the stream or choose another name", t.Name, t.Stream, ErrTopicExists)
 	}
-	var refused *nats_js.APIError
-	if errors.As(err, &refused) && (refused.ErrorCode == noPeers || refused.ErrorCode == noReplicas) {
+	if hasFewServers(err) {
 		return fmt.Errorf("cannot create topic %s with %d replicas: %w: %w", t.Name, t.Replicas, ErrFewServers, err)
 	}
 	if natslimits.SizeRequired(err) {
 		return fmt.Errorf("cannot create topic %s: %w: %w", t.Name, ErrSizeRequired, err)
 	}
-	if refused != nil && refused.ErrorCode == noStorage {
+	if refused, ok := errors.AsType[*nats_js.APIError](err); ok && refused.ErrorCode == noStorage {
 		err = fmt.Errorf("%w: cannot reserve max_bytes for every topic: %w", ErrFull, err)
 	}
 	if err != nil {

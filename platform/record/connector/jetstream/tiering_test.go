@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -19,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/store/embednats/natstest"
 	"github.com/weirstream/weir/platform/store/topicarchive"
 )
 
@@ -288,10 +290,31 @@ func TestARetryIsADuplicateAfterItsRecordWasDueToMove(t *testing.T) {
 				t.Fatalf("%s: attempt %d returned %t and %v", name, attempt, duplicate, err)
 			}
 			other()
-			r.move()
+			r.must(r.move())
 		}
 		if s, err := r.topic.streamInfo(t.Context(), r.nc); err != nil || s.first < 2 || (s.first == 2) != c.stays {
 			t.Errorf("%s: the stream starts at %d: %v", name, s.first, err)
 		}
+	}
+}
+
+func TestARetryIsADuplicateAfterItsRecordHasMovedAndNATSHasRestarted(t *testing.T) {
+	t.Parallel()
+	options := &server.Options{}
+	s := natstest.Server(t, options)
+	r := newTierRig(t, natstest.Connect(t, s), Topic{Partitions: 2}, Tiering{LocalBytes: 16 << 10})
+	const records = 40
+	for _, want := range []bool{false, true} {
+		for i := range records {
+			if duplicate, err := PublishOnce(within(t), r.nc, r.current(), Record{Value: make([]byte, 1000)}, fmt.Sprint(i)); err != nil || duplicate != want {
+				t.Fatalf("record %d returned %t and %v", i, duplicate, err)
+			}
+			r.must(r.move())
+		}
+		r.must(s.ShutdownJetStream())
+		r.must(s.EnableJetStream(&server.JetStreamConfig{StoreDir: options.StoreDir}))
+	}
+	if s, err := r.topic.streamInfo(t.Context(), r.nc); err != nil || s.first < records/2 || s.last != records {
+		t.Errorf("the stream has the messages %d to %d: %v", s.first, s.last, err)
 	}
 }
