@@ -1,11 +1,17 @@
 package server
 
 import (
+	"context"
+	"maps"
 	"path/filepath"
 	"sync"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/diskspace"
+	"github.com/weirstream/weir/platform/store/embednats"
 )
 
 const (
@@ -17,23 +23,77 @@ const (
 	// diskCheckInterval is how long the result of a check is reused, if it has found more than ampleFreeBytes.
 	diskCheckInterval = 50 * time.Millisecond
 	ampleFreeBytes    = 1 << 30
+	// A server of a cluster publishes its node ID on fullDiskSubject once per fullReportInterval while its disk is full.
+	fullDiskSubject    = "$WEIR.FULL"
+	fullReportInterval = 500 * time.Millisecond
+	fullReportLifetime = 4 * fullReportInterval
 )
 
-// diskFull returns a function that reports whether the disk of the embedded NATS is full. It is cheap enough for each request.
-func (s *process) diskFull() func() bool {
-	var (
-		mu          sync.Mutex // guards what follows
-		checked     time.Time
-		total, free int64
-	)
-	dir := filepath.Join(s.options.DataDir, "nats")
-	return func() bool {
-		mu.Lock()
-		defer mu.Unlock()
-		if free <= ampleFreeBytes || time.Since(checked) > diskCheckInterval {
-			total, free = diskspace.Of(dir)
-			checked = time.Now()
+// fullDisks reports whether the embedded NATS cannot store records because disks are full.
+type fullDisks struct {
+	mu          sync.Mutex // guards what follows
+	checked     time.Time
+	total, free int64                // of this process's disk
+	others      map[string]time.Time // when each server of the cluster last reported a full disk
+}
+
+// ownDiskFull reports whether the disk of this process's NATS server is full. It is cheap enough for each request.
+func (s *process) ownDiskFull() bool {
+	d := &s.fullDisks
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.free <= ampleFreeBytes || time.Since(d.checked) > diskCheckInterval {
+		d.total, d.free = diskspace.Of(filepath.Join(s.options.DataDir, "nats"))
+		d.checked = time.Now()
+	}
+	return d.total > 0 && (d.free < minFreeBytes || d.free < lowFreeBytes && s.natsTrouble() != "")
+}
+
+// diskFull reports whether the only disk is full, or whether full disks leave a cluster without a majority.
+func (s *process) diskFull() bool {
+	own := s.ownDiskFull()
+	if !s.options.clustersNATS() {
+		return own
+	}
+	full, d := 0, &s.fullDisks
+	if own {
+		full++
+	}
+	d.mu.Lock()
+	for _, at := range d.others {
+		if time.Since(at) < fullReportLifetime {
+			full++
 		}
-		return total > 0 && (free < minFreeBytes || free < lowFreeBytes && s.natsTrouble() != "")
+	}
+	d.mu.Unlock()
+	return full > 1 || full == 1 && s.nats.Peers() < embednats.ClusterSize-1
+}
+
+// shareDiskState exchanges the reports of full disks with the other servers of a cluster, until ctx is canceled.
+func (s *process) shareDiskState(ctx context.Context) {
+	if !s.options.clustersNATS() {
+		return
+	}
+	d := &s.fullDisks
+	reports, err := s.conn.Subscribe(fullDiskSubject, func(m *nats.Msg) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.others == nil {
+			d.others = map[string]time.Time{}
+		}
+		maps.DeleteFunc(d.others, func(_ string, at time.Time) bool { return time.Since(at) > fullReportLifetime })
+		if name := string(m.Data); name != s.options.NodeID && len(d.others) < embednats.ClusterSize {
+			d.others[name] = time.Now()
+		}
+	})
+	if err != nil {
+		s.log().Warn("cannot receive the disk state of the other servers", "error", err)
+		return
+	}
+	defer func() { _ = reports.Unsubscribe() }() // fails only on a closed connection
+	for backoff.Sleep(ctx, fullReportInterval) {
+		if s.ownDiskFull() {
+			_ = s.conn.Publish(fullDiskSubject, []byte(s.options.NodeID)) // the report is repeated
+		}
 	}
 }

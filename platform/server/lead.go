@@ -83,6 +83,8 @@ func (s *process) lead(ctx, running context.Context) error {
 	s.tasks.Go(func() { s.keepHouse(running, recovered) })
 	s.tasks.Go(func() { s.maintainBlobWAL(running) })
 	s.tasks.Go(func() { s.topics.RunArchivers(running) })
+	s.tasks.Go(func() { s.restoreReplicas(running) })
+	s.tasks.Go(func() { s.shareDiskState(running) })
 	s.tasks.Go(func() { s.watchOrigin(running) })
 	s.tasks.Go(func() { s.watchWAL(running) })
 	s.tasks.Go(func() { s.savepoints.RunSchedule(running) })

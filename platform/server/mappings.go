@@ -21,11 +21,8 @@ func (s *process) topicOptions() topics.Options {
 	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Sync: s.syncNATS, CheckOwner: s.verifyOwner, Owner: s.streamOwner, Log: s.log(), Clock: s.options.Clock}
 	o.SyncDelay, o.DeleteObject = s.natsSyncDelay(), s.blobs.Delete
 	o.AlwaysReplicate, o.NATSTokens = s.options.clustersNATS(), s.options.natsRequiresTokens()
-	if s.singleNATS() { // in a cluster, the other replicas can still store records
-		o.DiskFull = s.diskFull()
-	}
 	if s.nats != nil {
-		o.PurgePoint, o.HasFiles = s.nats.PurgePoint, s.nats.HasFiles
+		o.PurgePoint, o.HasFiles, o.DiskFull = s.nats.PurgePoint, s.nats.HasFiles, s.diskFull
 		o.SetMapping, o.Trouble, o.Acknowledge = s.nats.SetMapping, s.nats.Trouble, s.nats.Acknowledge
 		return o
 	}

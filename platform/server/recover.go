@@ -34,8 +34,8 @@ func Recover(dataDir, id string) (raftmeta.Remains, error) {
 
 // RepairStreams is embednats.Repair for a server's data directory.
 func RepairStreams(dataDir string, dryRun bool) ([]embednats.Repaired, error) {
-	dir := filepath.Join(dataDir, "nats")
-	if _, err := os.Stat(dir); err != nil {
+	dir, missing := filepath.Join(dataDir, "nats"), missingStreams(dataDir)
+	if _, err := os.Stat(dir); err != nil && missing == "" {
 		return nil, fmt.Errorf("%s is not the data directory of a server with embedded NATS: %w", dataDir, err)
 	}
 	lock, err := lockFile(filepath.Join(dataDir, "lock"))
@@ -43,6 +43,12 @@ func RepairStreams(dataDir string, dryRun bool) ([]embednats.Repaired, error) {
 		return nil, fmt.Errorf("%w: %s: %w; stop the server first", ErrInUse, dataDir, err)
 	}
 	repaired, err := embednats.Repair(dir, dryRun)
+	if missing != "" && err == nil {
+		repaired = append(repaired, embednats.Repaired{Stream: "all streams", Cause: "the directory " + missing + " is missing"})
+		if !dryRun {
+			err = durable.MkdirAll(missing, 0o700)
+		}
+	}
 	return repaired, errors.Join(err, unlockFile(lock))
 }
 

@@ -86,6 +86,7 @@ type process struct {
 	localToken      string            // identifies the owner; empty with --auth on or off
 	nats            *embednats.Server // nil with an existing NATS
 	conn            *nats.Conn
+	fullDisks       fullDisks
 	topicThrottle   *sink.Throttle // nil without an embedded NATS
 	logDisk         *embednats.Disk
 	served          *meterblob.Store // of a controller: the store as others use it through its port; nil: they need not
@@ -273,12 +274,15 @@ func (s *process) engines(parent context.Context) error {
 			return err
 		}
 	}
+	if err := s.requireStreams(ctx); err != nil {
+		return err
+	}
 	var wait sync.WaitGroup
 	errs := make([]error, 4)
 	if s.conn == nil {
 		wait.Go(func() { errs[0] = s.openNATS(parent) }) // embedded NATS may have to read large topics
 	}
-	if s.options.has(RoleController) {
+	if s.options.has(RoleController) && s.node == nil {
 		wait.Go(func() { errs[1] = s.openNode(ctx) })
 	}
 	wait.Go(func() { errs[2] = s.openBlobs(ctx) })

@@ -1,9 +1,11 @@
 package e2e
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -16,6 +18,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/weirstream/weir/platform/base/testseed"
 )
 
 func TestAFullDiskGivesEveryPublisherTheSameError(t *testing.T) {
@@ -122,4 +126,49 @@ func TestAFullDiskGivesEveryPublisherTheSameError(t *testing.T) {
 	})
 	must(os.RemoveAll(filler))
 	await(succeeded, func(string) bool { return true })
+}
+
+func TestFullDisksOfThreeServersGiveTheSameError(t *testing.T) {
+	testseed.SkipUnlessFull(t)
+	t.Parallel()
+	dir := t.TempDir()
+	r := &soakRun{acknowledgedRun: &acknowledgedRun{T: t}}
+	c, err := NewThreeServers(ClusterSetup{Binary: built.binary, Dir: dir, Slots: 4, BlobURL: "file://" + t.TempDir()})
+	r.must(err)
+	for _, m := range c.Controllers {
+		r.must(os.MkdirAll(m.Flag("--data-dir"), 0o700))
+		if err := syscall.Mount("tmpfs", m.Flag("--data-dir"), "tmpfs", 0, "size=128m,mode=700"); err != nil {
+			t.Skipf("a small file system requires root: %v", err)
+		}
+		t.Cleanup(func() { unmount(t, m.Flag("--data-dir")) })
+	}
+	t.Cleanup(func() {
+		if c.Kill(); t.Failed() {
+			showTails(t, dir)
+		}
+	})
+	r.must(c.Start(t.Context()))
+	r.url, r.env = c.URLs[0], []string{"WEIR_TOKEN=" + c.Token, "WEIR_TLS_CA=" + filepath.Join(dir, "files", "ca.pem")}
+	r.http = &http.Client{Transport: shown{c.Token, &http.Transport{TLSClientConfig: c.trust}}}
+	r.must(retryFor(t.Context(), patience, func(ctx context.Context) error { return r.weir(ctx, "topic", "create", "events", "--if-not-exists") }))
+	await := func(want string) {
+		t.Helper()
+		for _, r.url = range c.URLs {
+			r.must(retryFor(t.Context(), soakRecovery, func(context.Context) error {
+				_, err := r.request(http.MethodPost, "/v1/topics/events", rand.Text(), `{"s":"`+strings.Repeat("x", 10_000)+`"}`)
+				if err == nil && want == "" || err != nil && want != "" && strings.Contains(err.Error(), want) {
+					return nil
+				}
+				return fmt.Errorf("%s returned %v, want %q", r.url, err, want)
+			}))
+		}
+	}
+	filler := func(i int) string { return filepath.Join(c.Controllers[i].Flag("--data-dir"), "filler") }
+	await("")
+	for i, want := range []string{"", "the server's disk is full", "the server's disk is full"} {
+		r.must(fillUp(filler(i)))
+		await(want)
+	}
+	r.must(errors.Join(os.Remove(filler(0)), os.Remove(filler(1)), os.Remove(filler(2))))
+	await("")
 }
