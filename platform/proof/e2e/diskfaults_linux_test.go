@@ -93,7 +93,7 @@ var fileFaults = []fileFault{
 
 var variablePart = regexp.MustCompile(`[0-9a-f]{6,}|[0-9]+|-R3F-\w+|topic-\w+`)
 
-// selectFile gives each kind of file the same chance.
+// selectFile gives each kind of file the same chance. It returns an empty string if no file is eligible.
 func (w *faultWorld) selectFile(eligible func(path string) bool) string {
 	kinds := map[string][]string{}
 	_ = filepath.WalkDir(w.dataDir(), func(path string, d fs.DirEntry, err error) error { // a running server removes files
@@ -107,14 +107,16 @@ func (w *faultWorld) selectFile(eligible func(path string) bool) string {
 		return nil
 	})
 	names := slices.Sorted(maps.Keys(kinds))
+	if len(names) == 0 {
+		return ""
+	}
 	paths := kinds[names[w.rng.IntN(len(names))]]
 	return paths[w.rng.IntN(len(paths))]
 }
 
 func (w *faultWorld) damageFile(fault fileFault) {
 	server, single := w.members[w.victim], len(w.members) == 1
-	// After a crash, nothing shows where the newest files of the only server ended.
-	killed := w.rng.IntN(2) == 0 && (!single || fault.name == "changed" || fault.name == "unreadable")
+	killed := w.rng.IntN(2) == 0
 	if killed {
 		server.Kill()
 	} else {
@@ -131,7 +133,7 @@ func (w *faultWorld) damageFile(fault fileFault) {
 	}
 	stopped := server.Start(w.Context()) != nil
 	switch {
-	case stopped && !single && fault.name != "unreadable" && filepath.Base(w.file) != "cluster-member": // no other server can confirm its identity
+	case stopped && !single && fault.name != "unreadable":
 		w.Fatal("the server has not repaired the file")
 	case stopped:
 		w.requireCause(w.lastLog())
@@ -169,19 +171,41 @@ func (w *faultWorld) damageRunningReplica() {
 	})
 }
 
-var appendedFile = regexp.MustCompile(`\.blk$|journal|raft\.db$|wal`)
+var appendedFile = regexp.MustCompile(`\.blk$|journal|raft\.db$|wal|weir-ends`)
 
-// failCalls lets system calls on one file fail while records are published.
+// failCalls lets system calls on one file fail while records are published. It tries other files until a call has failed, because
+// the server replaces some files, and syncs others rarely.
 func (w *faultWorld) failCalls(calls string) {
-	server, start := w.members[w.victim], time.Now()
-	w.publish()
-	w.file = w.selectFile(func(path string) bool { // a file that is written continuously
-		info, err := os.Stat(path)
-		return err == nil && info.ModTime().After(start) && appendedFile.MatchString(path)
-	})
-	w.Logf("failing %s: %s", calls, w.file)
+	const maxFiles = 30
+	server, tried := w.members[w.victim], map[string]bool{}
+	for failed := false; !failed; tried[w.file] = true {
+		start := time.Now()
+		w.publishEach(2)
+		w.file = w.selectFile(func(path string) bool { // a file that is written continuously
+			info, err := os.Stat(path)
+			return err == nil && info.ModTime().After(start) && appendedFile.MatchString(path) && !tried[path]
+		})
+		if w.file == "" || len(tried) == maxFiles {
+			w.Fatalf("no call of %s has failed on the files %v", calls, tried)
+		}
+		failed = w.injectFailures(calls)
+		w.Logf("failing %s: %s (reached: %v)", calls, w.file, failed)
+	}
+	if strings.HasPrefix(calls, "fsync") && filepath.Ext(w.file) == ".blk" { // a journal has a fallback
+		w.eventually("the server to exit", func() error {
+			if server.Up() {
+				return errors.New("it is running")
+			}
+			return nil
+		})
+	}
+	w.restarts = true
+}
+
+// injectFailures reports whether a call has failed.
+func (w *faultWorld) injectFailures(calls string) bool {
 	trace := filepath.Join(w.TempDir(), "trace")
-	tracer := exec.Command("strace", "-f", "-o", trace, "-p", strconv.Itoa(server.PID()), "-P", w.file, "-e", "trace="+calls, "-e", "inject="+calls+":error=EIO")
+	tracer := exec.Command("strace", "-f", "-o", trace, "-p", strconv.Itoa(w.members[w.victim].PID()), "-P", w.file, "-e", "trace="+calls, "-e", "inject="+calls+":error=EIO")
 	messages, err := tracer.StderrPipe()
 	w.must(err)
 	if err := tracer.Start(); err != nil {
@@ -192,20 +216,14 @@ func (w *faultWorld) failCalls(calls string) {
 		w.Skipf("strace cannot attach: %s", line)
 	}
 	for _, topic := range faultTopics {
-		w.tryPublish(topic, 3*time.Second)
+		records := 1000 // too many for the journal, so that the block is synced
+		if w.rng.IntN(2) == 0 || slices.Contains(topic, "--max-bytes") {
+			records = 5
+		}
+		w.tryPublish(topic, records, 3*time.Second)
 	}
 	tracer.Process.Signal(syscall.SIGTERM)
 	tracer.Wait()
 	traced, _ := os.ReadFile(trace)
-	failed := strings.Contains(string(traced), "INJECTED")
-	w.Logf("a call has failed: %v", failed)
-	if failed && strings.HasPrefix(calls, "fsync") && filepath.Ext(w.file) == ".blk" { // a journal has a fallback
-		w.eventually("the server to exit", func() error {
-			if server.Up() {
-				return errors.New("it is running")
-			}
-			return nil
-		})
-	}
-	w.restarts = true
+	return strings.Contains(string(traced), "INJECTED")
 }

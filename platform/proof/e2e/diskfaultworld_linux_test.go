@@ -129,10 +129,10 @@ func (w *faultWorld) eventually(what string, try func() error) {
 	}
 }
 
-func (w *faultWorld) tryPublish(topic []string, limit time.Duration) error {
+func (w *faultWorld) tryPublish(topic []string, records int, limit time.Duration) error {
 	var input strings.Builder
 	var numbers []int
-	for range 100 {
+	for range records {
 		w.last++
 		numbers = append(numbers, w.last)
 		fmt.Fprintf(&input, "{\"n\":%d,\"text\":%q}\n", w.last, strings.Repeat("x", 70))
@@ -146,8 +146,13 @@ func (w *faultWorld) tryPublish(topic []string, limit time.Duration) error {
 
 func (w *faultWorld) publish() {
 	w.Helper()
+	w.publishEach(100)
+}
+
+func (w *faultWorld) publishEach(records int) {
+	w.Helper()
 	for _, topic := range faultTopics {
-		w.eventually("an acknowledgement", func() error { return w.tryPublish(topic, patience) })
+		w.eventually("an acknowledgement", func() error { return w.tryPublish(topic, records, patience) })
 	}
 }
 

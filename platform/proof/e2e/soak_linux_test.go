@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"path/filepath"
@@ -56,6 +57,7 @@ type soakRun struct {
 	random           *rand.Rand
 	events, payments int64
 	usage            map[string][]float64 // of the first server, after each fault
+	fileKinds        []map[string]int     // likewise
 }
 
 // The first server is only paused, so that a leak accumulates in it. The others are also killed.
@@ -75,6 +77,7 @@ func TestThreeServersSoak(t *testing.T) {
 		r.measure()
 	}
 	t.Logf("%d faults, %d records and %d workflows", faults, r.events, r.payments)
+	r.logFileGrowth()
 	for name, values := range r.usage {
 		third := len(values) / 3
 		if third == 0 {
@@ -227,7 +230,21 @@ func (r *soakRun) measure() {
 		r.must(err)
 		r.usage[m[1]] = append(r.usage[m[1]], value)
 	}
-	files := 0.0
-	filepath.WalkDir(filepath.Join(r.cluster.diskDir(), r.cluster.Controllers[0].Name), func(string, fs.DirEntry, error) error { files++; return nil })
-	r.usage["files"] = append(r.usage["files"], files)
+	files, kinds, root := 0.0, map[string]int{}, filepath.Join(r.cluster.diskDir(), r.cluster.Controllers[0].Name)
+	filepath.WalkDir(root, func(path string, _ fs.DirEntry, _ error) error {
+		files++
+		kinds[variablePart.ReplaceAllString(strings.TrimPrefix(path, root), "")]++
+		return nil
+	})
+	r.usage["files"], r.fileKinds = append(r.usage["files"], files), append(r.fileKinds, kinds)
+}
+
+// logFileGrowth names the kinds of files whose number has changed since the end of the first third.
+func (r *soakRun) logFileGrowth() {
+	early, late := r.fileKinds[len(r.fileKinds)/3], r.fileKinds[len(r.fileKinds)-1]
+	for _, kind := range slices.Sorted(maps.Keys(late)) {
+		if early[kind] != late[kind] {
+			r.Logf("%s: %d files, then %d", kind, early[kind], late[kind])
+		}
+	}
 }
