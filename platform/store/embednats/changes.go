@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,6 +38,7 @@ type stream struct {
 	size      int64                       // its durable bytes, or -1 if it must be synced
 	anchor    [anchorBytes]byte           // the last of those bytes
 	head      [blockfile.PrefixBytes]byte // the first ones
+	oldest    storecheck.OldestBlock
 	pollUntil time.Time
 	watched   bool      // the kernel reports its renames
 	renamed   bool      // JetStream may have replaced an older block with a smaller copy
@@ -186,7 +188,7 @@ func (s *syncer) newMessages(paths []string, one *stream) []string {
 	case one.size < blockfile.PrefixBytes:
 		s.ends.set(one.path, storecheck.End{})
 	default:
-		s.ends.set(one.path, storecheck.End{Block: one.last, Size: one.size, Head: one.head})
+		s.ends.set(one.path, storecheck.End{Block: one.last, Size: one.size, Head: one.head, Oldest: one.oldest})
 	}
 	if durable || errors.Is(err, fs.ErrNotExist) {
 		return paths
@@ -245,12 +247,15 @@ func (s *syncer) readAppend(one *stream) (durable bool, err error) {
 
 // newBlocks finds the newest block, and adds the blocks that were filled or replaced since the last round.
 func (s *syncer) newBlocks(paths []string, one *stream) []string {
-	before := one.last
-	one.last = 0
+	before, first := one.last, uint64(math.MaxUint64)
+	one.last, one.oldest = 0, storecheck.OldestBlock{}
 	for _, name := range one.blocks.names {
 		if n, ok := blockfile.Number(name); ok {
-			one.last = max(one.last, n)
+			one.last, first = max(one.last, n), min(first, n)
 		}
+	}
+	if first < one.last {
+		one.oldest = storecheck.Store(one.path).DescribeOldest(first)
 	}
 	one.size, one.newest = -1, one.block(one.last) // a block with the same number can have been replaced
 	if !one.blocks.changed.Before(s.since) {

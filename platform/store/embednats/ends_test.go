@@ -24,11 +24,11 @@ func (r *guardRig) kill() {
 }
 
 func TestTheLostEndOfAStreamIsFoundAfterACrash(t *testing.T) {
-	truncate := func(size func(whole int64) int64) func(*guardRig) error {
+	truncate := func(name string, size func(whole int64) int64) func(*guardRig) error {
 		return func(r *guardRig) error {
-			info, err := os.Stat(r.path("msgs/4.blk"))
+			info, err := os.Stat(r.path(name))
 			r.must(err)
-			return os.Truncate(r.path("msgs/4.blk"), size(info.Size()))
+			return os.Truncate(r.path(name), size(info.Size()))
 		}
 	}
 	remove := func(names ...string) func(*guardRig) error {
@@ -45,11 +45,14 @@ func TestTheLostEndOfAStreamIsFoundAfterACrash(t *testing.T) {
 		cause string
 		lose  func(*guardRig) error
 	}{
-		"last byte":  {"4.blk is truncated", truncate(func(whole int64) int64 { return whole - 1 })},
-		"any part":   {"4.blk is truncated", truncate(func(whole int64) int64 { return int64(part * float64(whole)) })},
-		"empty":      {"4.blk is truncated", truncate(func(int64) int64 { return 0 })},
-		"two blocks": {"4.blk is missing", remove("msgs/3.blk", "msgs/4.blk")},
-		"directory":  {"is missing", remove("")},
+		"last byte":    {"4.blk is truncated", truncate("msgs/4.blk", func(whole int64) int64 { return whole - 1 })},
+		"any part":     {"4.blk is truncated", truncate("msgs/4.blk", func(whole int64) int64 { return int64(part * float64(whole)) })},
+		"empty":        {"4.blk is truncated", truncate("msgs/4.blk", func(int64) int64 { return 0 })},
+		"inner block":  {"2.blk is truncated", truncate("msgs/2.blk", func(whole int64) int64 { return int64(part * float64(whole-1)) })},
+		"first block":  {"1.blk is", truncate("msgs/1.blk", func(whole int64) int64 { return int64(part * float64(whole-1)) })},
+		"no beginning": {"1.blk is missing", remove("msgs/1.blk")},
+		"two blocks":   {"4.blk is missing", remove("msgs/3.blk", "msgs/4.blk")},
+		"directory":    {"is missing", remove("")},
 	} {
 		for _, restored := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s,restored=%v", name, restored), func(t *testing.T) {
@@ -96,7 +99,11 @@ func TestOutdatedEndsAreNotDamage(t *testing.T) {
 	for last := uint64(guardedMessages); len(earlier) < 60; {
 		r.must(r.server.Sync(t.Context()))
 		earlier = append(earlier, storecheck.LoadEnds(r.dir)[guardedStream])
-		switch rng.IntN(8) {
+		change, retained := rng.IntN(8), len(earlier) < 25
+		if retained {
+			change = -1
+		}
+		switch change {
 		case 0:
 			r.must(stream.Purge(t.Context()))
 		case 1:
@@ -109,6 +116,9 @@ func TestOutdatedEndsAreNotDamage(t *testing.T) {
 			last++
 		}
 		for _, end := range earlier {
+			if !retained {
+				end.Oldest = storecheck.OldestBlock{} // a partial purge is confirmed only after the next end is stored
+			}
 			if err := storecheck.Stream(r.dir, guardedStream).CheckEnd(end); err != nil || end.Size == 0 {
 				t.Fatalf("%+v: %v", end, err)
 			}

@@ -119,8 +119,10 @@ func (g *storeGuard) openOnce(ctx context.Context, unopened damages, start func(
 // check returns the damaged stores, and restores the indexes of the others.
 func (g *storeGuard) check(inventory storecheck.Inventory) (damages, error) {
 	stores, err := storecheck.List(g.dir)
+	var ends map[string]storecheck.End
 	if err == nil && !g.opened { // a running server notices the loss by itself
-		err = inventory.CheckEnds(g.dir)
+		ends = storecheck.LoadEnds(g.dir)
+		err = inventory.CheckEnds(g.dir, ends)
 	}
 	if err != nil {
 		return nil, err
@@ -130,7 +132,7 @@ func (g *storeGuard) check(inventory storecheck.Inventory) (damages, error) {
 	found := make([]*storecheck.Damage, len(stores))
 	for i, store := range stores {
 		group.Go(func() error {
-			if err := g.checkStore(store, inventory[store.Name()]); !errors.As(err, &found[i]) {
+			if err := g.checkStore(store, inventory[store.Name()], ends[store.Name()]); !errors.As(err, &found[i]) {
 				return err
 			}
 			return nil
@@ -149,7 +151,7 @@ func (g *storeGuard) check(inventory storecheck.Inventory) (damages, error) {
 	return damaged, err
 }
 
-func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.Listing) error {
+func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.Listing, end storecheck.End) error {
 	closed, single := storecheck.Closed{Store: store, Listing: listing, Unsynced: replicaUnsynced}, g.options.Cluster == nil
 	defer func() { g.rebuilt.Store(store, closed.Rebuilds) }()
 	if err := closed.CheckFiles(); err != nil {
@@ -165,7 +167,7 @@ func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.List
 	if _, valid := store.Config(); !valid && store.HasRecords() && !store.AwaitsCreation() && (g.opened || !storecheck.IsTopic(store.Name())) {
 		return &storecheck.Damage{Cause: fmt.Sprintf("the configuration in %s/%s is missing or corrupt", store, server.JetStreamMetaFile)}
 	}
-	closed.Unsynced = singleUnsynced
+	closed.Unsynced, closed.End = singleUnsynced, end
 	streamindex.Restore(string(store), g.log.log)
 	if err := closed.CheckRecords(); err != nil {
 		return err

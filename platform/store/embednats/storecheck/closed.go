@@ -3,6 +3,7 @@ package storecheck
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"io/fs"
 	"os"
 	"slices"
@@ -26,6 +27,8 @@ type Closed struct {
 	Listing *Listing
 	// Unsynced is how long before the store's last write a power failure can have lost another one.
 	Unsynced time.Duration
+	// End is zero unless a single server has crashed. All earlier blocks have been synced.
+	End End
 	// Replica means that NATS writes the messages since the last Raft snapshot again at each start, with their original times.
 	Replica bool
 	// Rebuilds is set by CheckRecords if NATS will rebuild the index.
@@ -91,6 +94,18 @@ func (s Store) checkFile(name string, entry fs.DirEntry) error {
 
 // CheckRecords verifies the blocks that NATS may read when it opens the store, and the blocks changed since it wrote its index.
 func (c *Closed) CheckRecords() error {
+	if noted := c.Store.Noted(); noted != nil && noted.End != nil {
+		c.End = *noted.End
+	}
+	err := c.checkRecords()
+	if d, ok := errors.AsType[*Damage](err); ok && c.End.Block > 0 && c.Store.Noted() == nil { // the next start lacks EndsFile
+		d.End = &c.End
+		return cmp.Or(c.Store.Note(d), err)
+	}
+	return err
+}
+
+func (c *Closed) checkRecords() error {
 	s := c.Store
 	numbers, err := s.blocks()
 	if err != nil {
@@ -130,7 +145,7 @@ func (c *Closed) CheckRecords() error {
 		}
 	}
 	if all && c.Listing == nil && IsTopic(s.Name()) && !s.exists(gapsFile) && !slices.ContainsFunc(blocks, func(b block) bool { return b.tombstones }) {
-		return s.checkGaps(blocks, index, synced)
+		return c.checkGaps(blocks, index, synced)
 	}
 	return nil
 }
@@ -188,7 +203,7 @@ func (c *Closed) checkHoles(blocks []block, synced int64) error {
 	var damage error
 	for _, b := range slices.Backward(blocks) {
 		for _, h := range slices.Backward(b.holes) {
-			if next := cmp.Or(h.resumed, resumed); !h.torn || c.Listing != nil || next != 0 && next < synced {
+			if next := cmp.Or(h.resumed, resumed); !h.torn || c.Listing != nil || b.number < c.End.Block || next != 0 && next < synced {
 				damage = c.Store.holeDamage(b, h)
 			}
 		}
@@ -198,8 +213,8 @@ func (c *Closed) checkHoles(blocks []block, synced int64) error {
 }
 
 // checkGaps checks that the blocks of a topic without deleted messages continue each other.
-func (s Store) checkGaps(blocks []block, index streamindex.Stored, synced int64) error {
-	torn, previous := false, -1
+func (c *Closed) checkGaps(blocks []block, index streamindex.Stored, synced int64) error {
+	s, torn, previous := c.Store, false, -1
 	for i, b := range blocks {
 		if b.runs == nil {
 			continue
@@ -212,7 +227,7 @@ func (s Store) checkGaps(blocks []block, index streamindex.Stored, synced int64)
 			case gap.From > gap.To || known:
 			case b.number-before.number > uint64(i-previous):
 				return damagef("a file between %s and %s is missing, with %s", s.blockPath(before.number), s.blockPath(b.number), gap)
-			case b.firstTime < synced:
+			case b.firstTime < synced || b.number <= c.End.Block:
 				return damagef("%s is truncated before %s", s.blockPath(blocks[i-1].number), gap)
 			default:
 				torn = true

@@ -21,10 +21,13 @@ import (
 // an interrupted write. Like sealFile, it is stored among the streams, and any NATS server removes it when it starts. A later entry
 // replaces an earlier one, and an entry with the size 0 removes it. Numbers are little-endian.
 //
-//	| CRC-32 of the rest 4 | name length 1 | block 8 | size 8 | head 22 | name |
+//	| CRC-32 of the rest 4 | name length 1 | block 8 | size 8 | head 22 | oldest: block 8, size 8, time 8 | name |
 const EndsFile = ".weir-ends"
 
-const endHeaderBytes = 21 + blockfile.PrefixBytes
+const (
+	endOldestOffset = 21 + blockfile.PrefixBytes
+	endHeaderBytes  = endOldestOffset + 24
+)
 
 // End describes the part of a stream's newest block that has been synced.
 type End struct {
@@ -32,6 +35,8 @@ type End struct {
 	Size  int64  `json:"size"`
 	// Head is the start of the block. It changes when a purge replaces the block with a smaller one.
 	Head [blockfile.PrefixBytes]byte `json:"head"`
+	// Oldest is zero if the stream has only one block.
+	Oldest OldestBlock `json:"oldest,omitzero"`
 }
 
 // EndsPath returns the path of EndsFile.
@@ -44,7 +49,11 @@ func RemoveEnds(dataDir string) error { return remove(EndsPath(dataDir)) }
 func AppendEnd(b []byte, stream string, e End) []byte {
 	start := len(b)
 	b = binary.LittleEndian.AppendUint64(append(b, 0, 0, 0, 0, byte(len(stream))), e.Block)
-	b = append(append(binary.LittleEndian.AppendUint64(b, uint64(e.Size)), e.Head[:]...), stream...)
+	b = append(binary.LittleEndian.AppendUint64(b, uint64(e.Size)), e.Head[:]...)
+	for _, n := range [...]uint64{e.Oldest.Block, uint64(e.Oldest.Size), uint64(e.Oldest.Time)} {
+		b = binary.LittleEndian.AppendUint64(b, n)
+	}
+	b = append(b, stream...)
 	binary.LittleEndian.PutUint32(b[start:], crc32.ChecksumIEEE(b[start+crc32.Size:]))
 	return b
 }
@@ -66,7 +75,9 @@ func parseEnds(b []byte) map[string]End {
 			break
 		}
 		name := string(entry[endHeaderBytes:])
-		e := End{binary.LittleEndian.Uint64(entry[5:]), int64(binary.LittleEndian.Uint64(entry[13:])), [blockfile.PrefixBytes]byte(entry[21:])}
+		number := func(at int) uint64 { return binary.LittleEndian.Uint64(entry[at:]) }
+		oldest := OldestBlock{number(endOldestOffset), int64(number(endOldestOffset + 8)), int64(number(endOldestOffset + 16))}
+		e := End{number(5), int64(number(13)), [blockfile.PrefixBytes]byte(entry[21:]), oldest}
 		if ends[name], b = e, b[len(entry):]; e.Size <= 0 || !filepath.IsLocal(name) {
 			delete(ends, name)
 		}
@@ -80,7 +91,7 @@ func (e End) lastPossible() uint64 {
 	return first + uint64(e.Size)/(blockfile.PrefixBytes+blockfile.ChecksumBytes)
 }
 
-// CheckEnd returns a *Damage if a closed stream ends before e. NATS creates a block before it removes the previous one.
+// CheckEnd returns a *Damage if a closed stream ends before e, or has lost its oldest block. NATS creates a block before it removes the previous one.
 func (s Store) CheckEnd(e End) error {
 	if Store(filepath.Dir(string(s))).exists("." + s.Name()) { // NATS is deleting the stream
 		return nil
@@ -89,8 +100,13 @@ func (s Store) CheckEnd(e End) error {
 		return s.MissingDirectory(e.lastPossible())
 	}
 	numbers, err := s.blocks()
-	if err != nil || len(numbers) > 0 && numbers[len(numbers)-1] > e.Block || s.isBeingPurged() {
+	switch {
+	case err != nil || s.isBeingPurged():
 		return classify(err)
+	case s.hasLostOldest(e, numbers):
+		return &Damage{Cause: s.blockPath(e.Oldest.Block) + " is missing or empty", End: &e}
+	case len(numbers) > 0 && numbers[len(numbers)-1] > e.Block:
+		return nil
 	}
 	d, path := &Damage{End: &e, Last: e.lastPossible()}, s.blockPath(e.Block)
 	f, err := os.Open(path)
@@ -119,8 +135,8 @@ func (s Store) isBeingPurged() bool {
 
 // CheckEnds checks the streams of a single server after a crash. NATS removes EndsFile, so the damage is stored in the streams'
 // notes and in the inventory, where the other checks find it.
-func (inventory Inventory) CheckEnds(dataDir string) error {
-	for name, e := range LoadEnds(dataDir) {
+func (inventory Inventory) CheckEnds(dataDir string, ends map[string]End) error {
+	for name, e := range ends {
 		s := Stream(dataDir, name)
 		err := s.CheckEnd(e)
 		switch d, damaged := errors.AsType[*Damage](err); {
