@@ -128,7 +128,7 @@ func (s *process) askSelfCheck(ctx context.Context, p peer) (found []rpc.Finding
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answered %s, as older versions do", p.name, response.Status)
+		return nil, fmt.Errorf("%s answered %s", p.name, response.Status)
 	}
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxSelfCheckBytes)).Decode(&found); err != nil {
 		return nil, fmt.Errorf("%s: %w", p.name, err)

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -79,7 +78,7 @@ func (s *process) namespaceLimits(ctx context.Context, who connector.Caller) (*a
 	ctx, cancel := context.WithTimeout(ctx, topicLimit)
 	defer cancel()
 	r, err := s.client.FindReach(ctx, who.Namespace, who.PipelineUID)
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) { // controllers that predate limits have none
+	if err != nil {
 		return nil, fmt.Errorf("cannot look up the limits of the namespace: %w", err)
 	}
 	l, err := allowlist.Parse(r.GetNamespace(), r.GetHosts(), r.GetFolders())

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -58,8 +57,6 @@ func (s *process) topicWriters(ctx context.Context, request source.WritersReques
 	defer response.Body.Close()
 	switch body, err = io.ReadAll(io.LimitReader(response.Body, maxLookBytes)); {
 	case err != nil:
-	case response.StatusCode == http.StatusNotFound, response.StatusCode == http.StatusMethodNotAllowed:
-		err = errors.ErrUnsupported
 	case response.StatusCode != http.StatusOK:
 		err = fmt.Errorf("request the writers of topic %s: %s", request.Topic, bytes.TrimSpace(body))
 	default:

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -47,9 +46,6 @@ func (c *Client) FindReach(ctx context.Context, namespace, uid string) (out *wei
 		r, err := s.FindReach(ctx, connect.NewRequest(&weirv1.FindReachRequest{Namespace: namespace, Pipeline: uid}))
 		if err == nil {
 			out = r.Msg
-		}
-		if connect.CodeOf(err) == connect.CodeUnimplemented {
-			return errors.ErrUnsupported
 		}
 		return err
 	})

@@ -246,9 +246,7 @@ func TestFeaturesRunOnWorkersOfTwoVersions(t *testing.T) {
 	r := previousRelease(t)
 	all := append(features(), sharedSlotFeature(t))
 	s := newFeatureSite(t, "bucket", newBucket(t), "--role", "controller,gateway")
-	s.serve(r.binary)
-	s.worker("old", r.binary)
-	s.worker("new", today(t))
+	s.serveTwoWorkers(r)
 	for _, f := range all { // one at a time: each requires the only slot of both workers
 		f.open(s)
 		for i, binary := range []string{today(t), r.binary} {

@@ -28,7 +28,9 @@ type site struct {
 	process *e2e.Process
 	client  *e2e.Client
 	nc      *nats.Conn
-	cursor  string // of the subscription in features_test.go
+	// releasedArgs are flags of the server that only a release has.
+	releasedArgs []string
+	cursor       string // of the subscription in features_test.go
 }
 
 // newSite picks ports, but does not start a server.
@@ -57,7 +59,9 @@ func (s *site) serve(binary string, env ...string) {
 	s.t.Helper()
 	s.Binary = binary
 	setup := s.Setup
-	setup.Args = slices.Concat(s.Args, s.upgradeFlags(binary))
+	if setup.Args = slices.Concat(s.Args, s.upgradeFlags(binary)); binary != today(s.t) {
+		setup.Args = append(setup.Args, s.releasedArgs...)
+	}
 	var err error
 	if s.process, err = setup.Start(s.t.Context(), env...); err != nil && !(errors.Is(err, e2e.ErrDied) && len(env) > 0) {
 		s.t.Fatal(err)
@@ -187,6 +191,16 @@ func pause(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+}
+
+// serveTwoWorkers starts a released server with one released worker and one of today's. With --nats-auth, they reach NATS
+// in the same way under both versions of the server, and can keep running.
+func (s *site) serveTwoWorkers(r *release) {
+	s.t.Helper()
+	s.releasedArgs = []string{"--nats-auth"}
+	s.serve(r.binary)
+	s.worker("old", r.binary)
+	s.worker("new", today(s.t))
 }
 
 // worker starts a worker process with one slot that joins the site's server.

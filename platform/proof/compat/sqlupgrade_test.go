@@ -128,9 +128,7 @@ func TestPostgresCDCResumesFromAReleasedPosition(t *testing.T) {
 func TestSQLPipelinesRunOnWorkersOfTwoVersions(t *testing.T) {
 	r := previousRelease(t)
 	s := newSite(t, "--role", "controller,gateway")
-	s.serve(r.binary)
-	s.worker("old", r.binary)
-	s.worker("new", today(t))
+	s.serveTwoWorkers(r)
 	for _, p := range sqlParts() {
 		s.makeTopics(p)
 	}
@@ -144,7 +142,9 @@ func TestSQLPipelinesRunOnWorkersOfTwoVersions(t *testing.T) {
 	s.serve(today(t))
 	for _, p := range []*part{windowsSQL(), joinsSQL()} {
 		s.weir("", "pipeline", "resume", p.name)
-		s.takeOver(p, opened, later)
+		s.feed(p, later) // applying the file would require all processes to be upgraded
+		s.shows(p, opened, later)
+		s.weir("", "pipeline", "stop", p.name)
 	}
 	s.weir("", "pipeline", "resume", "views")
 	s.feed(viewsSQL(), later)

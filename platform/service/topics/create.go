@@ -63,7 +63,7 @@ func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*we
 		Namespace: Namespace(r.GetNamespace()), Name: r.GetName(), Partitions: partitions, Layout: layout, Replicas: int(r.GetReplicas()),
 		Retention: catalog.Retention{MaxAgeMs: int64(r.GetMaxAgeMs()), MaxBytes: int64(r.GetMaxBytes())},
 	}
-	if r.GetStreams() > 1 { // one stream requires no catalog level
+	if r.GetStreams() > 1 { // the catalog stores one stream as 0
 		c.Streams = int(r.GetStreams())
 	}
 	var err error

@@ -51,7 +51,7 @@ type Options struct {
 	// AcknowledgeEarly makes the client port and Acknowledge not wait for a sync, so a power failure can lose the messages of
 	// the last SyncInterval. It has no effect in a cluster.
 	AcknowledgeEarly bool
-	// UseJournal reports whether the catalog level allows the stream journal. It can be nil.
+	// UseJournal reports whether syncs may use the stream journal. It can be nil.
 	UseJournal func() bool
 	// Listen is host:port for clients outside; empty: no port at all.
 	Listen string

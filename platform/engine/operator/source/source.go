@@ -91,7 +91,7 @@ type Config struct {
 type Deps struct {
 	// Open makes the connector's source, which gives rows of that schema.
 	Open func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
-	// Writers returns the progress of a topic's writers, or errors.ErrUnsupported. If it is nil, no writer holds the watermark.
+	// Writers returns the progress of a topic's writers. If it is nil, no writer holds the watermark.
 	Writers func(context.Context, WritersRequest) (Writers, error)
 	// Checkpoints is the store from which Config.Stored is read.
 	Checkpoints blob.Store

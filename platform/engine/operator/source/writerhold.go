@@ -2,7 +2,6 @@ package source
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -41,13 +40,12 @@ type writerHold struct {
 	request WritersRequest
 	timeout int64 // the explicit idle timeout; not positive if there is none
 
-	engaged     bool  // the topic has a writer, or records of one
-	mixed       bool  // the topic has records of other producers, whose progress is unknown
-	unsupported bool  // the leader is of an earlier version
-	candidate   int64 // the watermark without the hold
-	granted     grant
-	waiting     []grant
-	samples     []candidateSample // in ascending order
+	engaged   bool  // the topic has a writer, or records of one
+	mixed     bool  // the topic has records of other producers, whose progress is unknown
+	candidate int64 // the watermark without the hold
+	granted   grant
+	waiting   []grant
+	samples   []candidateSample // in ascending order
 
 	responses        chan writersResponse
 	inFlight         bool
@@ -111,7 +109,7 @@ func (h *writerHold) limit(o *Operator, w element.Watermark) element.Watermark {
 	pipelines, others := h.input.Producers()
 	h.engaged, h.mixed, h.candidate = h.engaged || pipelines, h.mixed || others, w.Time
 	switch {
-	case !h.engaged, h.unsupported:
+	case !h.engaged:
 	case o.held(): // a replay has no record of the writers' progress before its bounds
 		if slices.ContainsFunc(o.splits, func(s *split) bool { return s.Hold == connector.BeforeHold }) {
 			w.Time = h.granted.most
@@ -130,7 +128,7 @@ func (h *writerHold) limit(o *Operator, w element.Watermark) element.Watermark {
 
 // holds reports whether the watermark waits for a writer. h can be nil.
 func (h *writerHold) holds(o *Operator) bool {
-	return h != nil && h.engaged && !h.unsupported && !o.held() && h.candidate > max(h.granted.most, o.passed.Time)
+	return h != nil && h.engaged && !o.held() && h.candidate > max(h.granted.most, o.passed.Time)
 }
 
 // poll applies the progress that has arrived, and requests more if that is due. h can be nil.
@@ -167,7 +165,7 @@ func (h *writerHold) poll(o *Operator, now int64) {
 
 // receive turns the response to the last request into a grant.
 func (h *writerHold) receive(o *Operator, r writersResponse) {
-	if h.unsupported = errors.Is(r.err, errors.ErrUnsupported); r.err != nil {
+	if r.err != nil {
 		o.ctx.Log.Debug("cannot read the progress of the topic's writers", "error", r.err)
 		return
 	}
