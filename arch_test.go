@@ -44,9 +44,11 @@ var layers = []string{
 
 	"platform/engine/operator", "platform/engine/runtime", "platform/engine/worker",
 
-	"platform/control/storeowner", "platform/control/cluster", "platform/control/controller", "platform/control/wakeup", "platform/control/agent",
+	"platform/plan/pipelinespec", "platform/plan/physical", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/sql/rules", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/plantest", "platform/plan/pipelinefile", "platform/plan/statefunfile", "platform/plan/frontend",
 
-	"platform/plan/planversion", "platform/plan/pipelinespec", "platform/plan/physical", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/legacy", "platform/plan/sql/rules", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/plantest", "platform/plan/pipelinefile", "platform/plan/statefunfile", "platform/plan/frontend",
+	"platform/migrate",
+
+	"platform/control/storeowner", "platform/control/cluster", "platform/control/controller", "platform/control/wakeup", "platform/control/agent",
 
 	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/workerjob", "platform/service/tables", "platform/service/definitions", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/workflows", "platform/service/gateway",
 

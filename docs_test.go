@@ -83,10 +83,10 @@ func TestNoPageNamesAMachine(t *testing.T) {
 }
 
 // formatHistory matches what only the changelog and the page on upgrading may mention.
-var formatHistory = regexp.MustCompile(`(?i)a1daa13|de01b09|9edf33c|aec6476|catalog\s+(level|format)|\bABI\s+(version\s+)?\d`)
+var formatHistory = regexp.MustCompile(`(?i)a1daa13|de01b09|9edf33c|aec6476|catalog\s+(level|format)|plan\s+version|\bABI\s+(version\s+)?\d`)
 
 func TestTheManualMentionsNoCommitOrFormatVersion(t *testing.T) {
-	exempt := regexp.MustCompile(`^docs/(adr/|internals/|operate/(upgrades|plan-versions)\.md)`)
+	exempt := regexp.MustCompile(`^docs/(adr/|internals/|operate/upgrades\.md)`)
 	eachPage(t, func(page, text string) {
 		page = filepath.ToSlash(page)
 		forUsers := page == "README.md" || strings.HasPrefix(page, "examples/") || strings.HasPrefix(page, "docs/") && !exempt.MatchString(page)

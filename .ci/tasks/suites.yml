@@ -232,7 +232,7 @@ tasks:
       - go test ./platform/proof/metamorphic -count 1 -timeout 0 -v -run PipelinesOn -args -search {{.TIME | default "10m"}} {{.CLI_ARGS}}
 
   test:planning:
-    desc: Grow every dimension of a script a hundredfold in all plan versions, and check the cost of planning
+    desc: Grow every dimension of a script a hundredfold, and check the cost of planning
     cmds:
       - go test ./platform/plan/sqlfile -count 1 -run PlanningGrows -args -hundredfold
 

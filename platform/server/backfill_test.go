@@ -40,7 +40,7 @@ func fileSource(e *editing, watch bool) backfillSource {
 	}
 	s := backfillSource{options: fmt.Sprintf("'connector' = 'file', 'path' = '%s/', 'format' = 'json'", dir), bounded: !watch}
 	if watch {
-		s.options += ", 'watch' = '100 ms', 'settle' = '0 s'"
+		s.options += ", 'watch' = '100 ms', 'min_file_age' = '0 s'"
 	}
 	s.write = func(a account) {
 		files++

@@ -181,9 +181,9 @@ func (q randomQuery) sql(view bool) string {
 
 // randomScript is a pipeline with one query per result.
 type randomScript struct {
-	version, settings int
-	unreadColumn      bool
-	queries           []randomQuery
+	settings     int
+	unreadColumn bool
+	queries      []randomQuery
 }
 
 func (s *randomScript) sourceTables() string {
@@ -196,7 +196,7 @@ CREATE TABLE customers (id INT, %[1]sregion INT NOT NULL, credit INT, PRIMARY KE
 func isView(result string) bool { return len(result) == 1 }
 
 func (s *randomScript) sql(sinks string) string {
-	text := fmt.Sprintf("%sSET 'pipeline.plan-version' = '%d'; %s\n%s%sINSERT INTO appended SELECT id FROM orders;\n", editingSettings, s.version, editSettings[s.settings], s.sourceTables(), sinks)
+	text := fmt.Sprintf("%s%s\n%s%sINSERT INTO appended SELECT id FROM orders;\n", editingSettings, editSettings[s.settings], s.sourceTables(), sinks)
 	for i, q := range s.queries {
 		if name := editResults[i]; isView(name) {
 			text += "CREATE MATERIALIZED VIEW " + name + " AS " + q.sql(true) + ";\n"
@@ -260,7 +260,7 @@ func editAtRandom(t *testing.T, seed int) {
 		e.publish("orders", len(ids), `{"id":%d,"customer":%d,"amount":%d,"tax":%d}`, len(ids), data.IntN(customers), data.IntN(100), data.IntN(4))
 		ids = append(ids, fmt.Sprintf("[%d]", len(ids)))
 	}
-	s := &randomScript{version: []int{3, 1, 2}[seed%3], queries: []randomQuery{newRandomQuery(r), newRandomQuery(r), newRandomQuery(r)}}
+	s := &randomScript{queries: []randomQuery{newRandomQuery(r), newRandomQuery(r), newRandomQuery(r)}}
 	for range 20 {
 		write()
 	}

@@ -15,14 +15,14 @@ import (
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 )
 
-// slowScript is slow to plan: in plan version 2, each layer rewrites the filters of all layers below it.
+// slowScript is slow to plan, because each of its constants takes millions of steps to evaluate.
 func slowScript(statement string) string {
-	var layers strings.Builder
-	for i := range 900 {
-		fmt.Fprintf(&layers, ", v%d AS (SELECT n FROM v%d WHERE n NOT IN (%[1]d%[3]s))", i+1, i, strings.Repeat(", -1", 20))
+	var conditions strings.Builder
+	for i := range 2000 {
+		fmt.Fprintf(&conditions, " OR n = %d AND REGEXP(REPEAT('a', %d), '[ab]{1000}c')", i, 5000+i)
 	}
-	return "SET 'pipeline.name' = 'slow'; SET 'pipeline.plan-version' = '2';" + numbersTable(1, 0) +
-		"CREATE TABLE o (n BIGINT) WITH ('connector' = 'blackhole');" + statement + " WITH v0 AS (TABLE t)" + layers.String() + " SELECT n FROM v900"
+	return "SET 'pipeline.name' = 'slow';" + numbersTable(1, 0) + "CREATE TABLE o (n BIGINT) WITH ('connector' = 'blackhole');" +
+		statement + " SELECT n FROM t WHERE n IN (" + strings.Repeat("-1, ", 30_000) + "0)" + conditions.String()
 }
 
 func TestPlanningStopsWhenTheClientLeaves(t *testing.T) {

@@ -16,10 +16,9 @@ import (
 )
 
 const (
-	totalView    = "CREATE MATERIALIZED VIEW total AS SELECT SUM(k) AS s FROM events;"
-	valuesView   = "CREATE MATERIALIZED VIEW vals AS SELECT COUNT(v) AS n FROM events;"
-	keyedEvents  = "CREATE TABLE events (k INT, v INT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'events');"
-	planVersion2 = "SET 'pipeline.plan-version' = '2';"
+	totalView   = "CREATE MATERIALIZED VIEW total AS SELECT SUM(k) AS s FROM events;"
+	valuesView  = "CREATE MATERIALIZED VIEW vals AS SELECT COUNT(v) AS n FROM events;"
+	keyedEvents = "CREATE TABLE events (k INT, v INT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'events');"
 )
 
 func (e *editing) replay(ids ...uint64) (uint64, error) {
@@ -66,37 +65,32 @@ func (e *editing) applyInPlace(script string) {
 
 func TestAReplayReachesOnlyTheQueryThatRejectedIt(t *testing.T) {
 	t.Parallel()
-	for version := 1; version <= 3; version++ {
-		t.Run(fmt.Sprint(version), func(t *testing.T) {
-			t.Parallel()
-			e := startEditing(t, "events", "appended")
-			script := editingSettings + fmt.Sprintf("SET 'pipeline.plan-version' = '%d';", version) + eventsTable + e.sinkTables() + totalView +
-				"INSERT INTO appended SELECT k / v FROM events;"
-			e.applyInPlace(script)
-			other := "SET 'pipeline.name' = 'q';" + eventsTable + strings.Replace(totalView, "total", "other", 1)
-			if _, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: other})); err != nil {
-				t.Fatal(err)
-			}
-			e.publish("events", 1, `{"k":100,"v":0}`)
-			e.untilDeadLetters(1)
-			id := e.firstDeadLetter()
-			e.mustReplay(1, id) // the copy fails too
-			e.untilDeadLetters(2)
-			script = strings.Replace(script, "k / v", "k / (v + 1)", 1)
-			e.applyInPlace(script)
-			e.mustReplay(1, id)
-			e.mustReplay(0, id)
-			e.mustReplay(0)
-			e.publish("events", 1, `{"k":2,"v":0}`)
-			e.untilSink("appended", []string{"[100]", "[2]"})
-			for _, sql := range []string{"SELECT * FROM total", "SELECT * FROM other", eventsTable + "SELECT SUM(k) FROM events"} {
-				e.untilValue(sql, 102)
-			}
-			e.mustVerify("total")
-			e.mustApply(&weirv1.ApplyPipelineRequest{File: script + valuesView, Backfill: true}, nil)
-			e.untilValue("SELECT * FROM vals", 2)
-		})
+	e := startEditing(t, "events", "appended")
+	script := editingSettings + eventsTable + e.sinkTables() + totalView +
+		"INSERT INTO appended SELECT k / v FROM events;"
+	e.applyInPlace(script)
+	other := "SET 'pipeline.name' = 'q';" + eventsTable + strings.Replace(totalView, "total", "other", 1)
+	if _, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: other})); err != nil {
+		t.Fatal(err)
 	}
+	e.publish("events", 1, `{"k":100,"v":0}`)
+	e.untilDeadLetters(1)
+	id := e.firstDeadLetter()
+	e.mustReplay(1, id) // the copy fails too
+	e.untilDeadLetters(2)
+	script = strings.Replace(script, "k / v", "k / (v + 1)", 1)
+	e.applyInPlace(script)
+	e.mustReplay(1, id)
+	e.mustReplay(0, id)
+	e.mustReplay(0)
+	e.publish("events", 1, `{"k":2,"v":0}`)
+	e.untilSink("appended", []string{"[100]", "[2]"})
+	for _, sql := range []string{"SELECT * FROM total", "SELECT * FROM other", eventsTable + "SELECT SUM(k) FROM events"} {
+		e.untilValue(sql, 102)
+	}
+	e.mustVerify("total")
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: script + valuesView, Backfill: true}, nil)
+	e.untilValue("SELECT * FROM vals", 2)
 }
 
 func TestAReplayReachesOneBranchOfAUnion(t *testing.T) {
@@ -231,7 +225,7 @@ func TestAnInvalidValueAffectsOnlyTheQueriesOfItsColumn(t *testing.T) {
 
 func TestAnAutomaticBackfillStopsBeforeItRemovesRows(t *testing.T) {
 	t.Parallel()
-	for name, table := range map[string]string{"version 2": planVersion2 + eventsTable, "upserts": keyedEvents} {
+	for name, table := range map[string]string{"upserts": keyedEvents} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := startEditing(t, "events")

@@ -41,7 +41,7 @@ func TestExternalInputWakesAPipeline(t *testing.T) {
 		name, source, wakes string
 		put                 func(n int) error
 	}{
-		{"folder", fmt.Sprintf(`{connector: file, columns: "n:int64", options: {path: %s, format: json, watch: 50ms, settle: 1ms}, event_time: {idle: 100ms}}`, folder), "file " + folder, func(n int) error {
+		{"folder", fmt.Sprintf(`{connector: file, columns: "n:int64", options: {path: %s, format: json, watch: 50ms, min_file_age: 1ms}, event_time: {idle: 100ms}}`, folder), "file " + folder, func(n int) error {
 			return os.WriteFile(filepath.Join(folder, fmt.Sprintf("%d.jsonl", n)), fmt.Appendf(nil, `{"n":%d}`+"\n", n), 0o600)
 		}},
 		{"kafka", fmt.Sprintf(`{connector: kafka, columns: "n:int64", options: {brokers: "%s", topic: %s}, event_time: {idle: 100ms}}`, broker.Address, from), "kafka", func(n int) error {

@@ -96,7 +96,7 @@ func TestSplittingAPipelineAtTopicsKeepsItsResult(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			c := startChain(t, map[string]int{"a": 4, "b": 3, "merged": 1 + r.IntN(3), "final": 1 + r.IntN(3)})
 			settings := func() string {
-				return fmt.Sprintf("SET 'parallelism.default' = '%d'; SET 'pipeline.plan-version' = '%d';", 1+r.IntN(2), 1+r.IntN(3))
+				return fmt.Sprintf("SET 'parallelism.default' = '%d';", 1+r.IntN(2))
 			}
 			c.filter("first", settings(), "a", "merged", "ts")
 			c.filter("second", settings(), "b", "merged", "ts")

@@ -12,42 +12,40 @@ import (
 	"github.com/weirstream/weir/platform/service/verify"
 )
 
-func TestVerifyReadsEachSourceInEachPlanVersion(t *testing.T) {
+func TestVerifyReadsEachSource(t *testing.T) {
 	t.Parallel()
 	for name, open := range map[string]func(*editing) backfillSource{
 		"files":             func(e *editing) backfillSource { return fileSource(e, false) },
 		"watched directory": func(e *editing) backfillSource { return fileSource(e, true) },
 		"kafka":             kafkaSource,
 	} {
-		for version := 1; version <= 3; version++ {
-			t.Run(fmt.Sprint(name, version), func(t *testing.T) {
-				t.Parallel()
-				db, r := postgrestest.Shared(t), startShadowRig(t, Options{})
-				source, table := open(r.editing), db.Table(t, "k INT PRIMARY KEY, v INT")
-				for id := 1; id <= 4; id++ {
-					source.write(account{id, 10 * id})
-				}
-				r.mustApply(&weirv1.ApplyPipelineRequest{File: editingSettings + fmt.Sprintf(`SET 'pipeline.plan-version' = '%d';
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db, r := postgrestest.Shared(t), startShadowRig(t, Options{})
+			source, table := open(r.editing), db.Table(t, "k INT PRIMARY KEY, v INT")
+			for id := 1; id <= 4; id++ {
+				source.write(account{id, 10 * id})
+			}
+			r.mustApply(&weirv1.ApplyPipelineRequest{File: editingSettings + fmt.Sprintf(`
 CREATE TABLE accounts (id INT, balance INT) WITH (%s); CREATE TABLE o (k INT, v INT, PRIMARY KEY (k) NOT ENFORCED) WITH (%s);
 CREATE MATERIALIZED VIEW pairs AS SELECT a.id, COUNT(b.id) AS n FROM accounts a LEFT JOIN accounts b ON a.id = b.id + 1 GROUP BY a.id;
 INSERT INTO o SELECT MOD(id, 2), SUM(balance) FROM accounts GROUP BY MOD(id, 2);`,
-					version, source.options, r.databaseOptions("postgres", db.URL(), postgrestest.Admin, postgrestest.Password, table))}, nil)
-				sums := "SELECT v FROM " + table + " ORDER BY k"
-				if r.untilRows(db, sums, "60", "40"); source.bounded {
-					r.untilFinished()
-				}
-				db.Exec(t, "UPDATE "+table+" SET v = 0 WHERE k = 1")
-				r.expectResults(r.repair(nil, nil), `DIFFERENT {"k":1} repaired=1`, "EQUAL")
-				r.untilRows(db, sums, "60", "40")
-				r.server.verifier.Dispatch = func(ctx context.Context, job *verify.Job, release func()) ([]*verify.Outcome, error) {
-					source.write(account{5, 50}) // it follows the checkpoint
-					return r.server.dispatchVerification(ctx, job, release)
-				}
-				response, err := r.server.verifier.Verify(r.ctx, &weirv1.VerifyPipelineRequest{Name: "p"})
-				r.must(response, err)
-				r.expectResults(response.GetVerification(), "EQUAL", "EQUAL")
-			})
-		}
+				source.options, r.databaseOptions("postgres", db.URL(), postgrestest.Admin, postgrestest.Password, table))}, nil)
+			sums := "SELECT v FROM " + table + " ORDER BY k"
+			if r.untilRows(db, sums, "60", "40"); source.bounded {
+				r.untilFinished()
+			}
+			db.Exec(t, "UPDATE "+table+" SET v = 0 WHERE k = 1")
+			r.expectResults(r.repair(nil, nil), `DIFFERENT {"k":1} repaired=1`, "EQUAL")
+			r.untilRows(db, sums, "60", "40")
+			r.server.verifier.Dispatch = func(ctx context.Context, job *verify.Job, release func()) ([]*verify.Outcome, error) {
+				source.write(account{5, 50}) // it follows the checkpoint
+				return r.server.dispatchVerification(ctx, job, release)
+			}
+			response, err := r.server.verifier.Verify(r.ctx, &weirv1.VerifyPipelineRequest{Name: "p"})
+			r.must(response, err)
+			r.expectResults(response.GetVerification(), "EQUAL", "EQUAL")
+		})
 	}
 }
 

@@ -147,6 +147,10 @@ type ApplyPipeline struct {
 	Succeeds *Succession `json:"succeeds,omitempty"`
 	// ByLoad: nobody has changed the pipeline, only its load asks for another parallelism.
 	ByLoad bool `json:"by_load,omitempty"`
+	// Migrates is set if the revision only replaces one of an earlier release. It is not rolled back if it fails, and it
+	// restarts a job that has ended only if Restarts is set.
+	Migrates bool `json:"migrates,omitempty"`
+	Restarts bool `json:"restarts,omitempty"`
 	// By is who applies it, and Again an earlier revision that it is once more.
 	By    string `json:"by,omitempty"   `
 	Again uint64 `json:"again,omitempty"`
@@ -200,7 +204,7 @@ func (c *ApplyPipeline) apply(tx *txn) error {
 		return err
 	}
 	next.divergeIf(tx, c.Diverges)
-	if revised && !c.ByLoad && next.Desired == DesiredRunning {
+	if revised && !c.ByLoad && (!c.Migrates || c.Restarts) && next.Desired == DesiredRunning {
 		next.Job.again(c.At)
 	}
 	tx.result.UID, tx.result.Number = next.UID, next.Current.Number

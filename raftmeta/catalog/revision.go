@@ -127,7 +127,7 @@ func (tx *txn) revise(what string, old, next *Pipeline, c *ApplyPipeline) error 
 	if !tx.Settings.keepsRevisions() {
 		return nil
 	}
-	if c.From == (StartFrom{}) {
+	if c.From == (StartFrom{}) && !c.Migrates {
 		next.Current.Before = old.proven()
 		if next.Current.Canary != 0 {
 			next.Current.Before = old.whole()

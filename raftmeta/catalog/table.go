@@ -22,7 +22,11 @@ type Table struct {
 	Changed   uint64 `json:"changed"`
 	// Kind is "function", "model" or "catalog" for those objects, each of which has its own names. It is empty otherwise.
 	Kind string `json:"kind,omitempty"`
+	// Format is the catalog's format when the statement was written, or 0 before firstTableFormat.
+	Format int `json:"format,omitempty"`
 }
+
+const firstTableFormat = 48
 
 func definitionKey(namespace, kind, name string) string {
 	if kind != "" {
@@ -91,6 +95,9 @@ func (tx *txn) defineTable(at int64, namespace string, c *TableChange) error {
 	next := &Table{Namespace: namespace, Name: c.Name, Kind: c.Kind, View: c.View, Statement: c.Statement, Created: at, Changed: tx.Revision}
 	if ok {
 		next.Created = old.Created
+	}
+	if tx.Settings.Level >= firstTableFormat {
+		next.Format = tx.Settings.Level
 	}
 	tx.tables = tx.tables.with(key, next)
 	tx.changed(KindTable, key)

@@ -70,7 +70,7 @@ func (d *Digest) UnmarshalText(text []byte) error {
 // graphs have equal digests. Objects inside a config have their keys sorted.
 func Encode(g *Graph) ([]byte, error) {
 	c := *g
-	c.Version = max(g.Version, FormatVersion)
+	c.Version = FormatVersion
 	c.Stages = append([]Stage{}, g.Stages...)
 	c.Edges = append([]Edge{}, g.Edges...)
 	for i := range c.Stages {
@@ -99,8 +99,8 @@ func Decode(b []byte) (*Graph, error) {
 	if err := json.Unmarshal(b, &head); err != nil {
 		return nil, fmt.Errorf("cannot decode the job graph: %w: %w", ErrFormat, err)
 	}
-	if head.Version < FormatVersion || head.Version > newestVersion {
-		return nil, fmt.Errorf("cannot decode the job graph: %w: its format version is %d, but this build supports only versions up to %d; upgrade Weir", ErrFormat, head.Version, newestVersion)
+	if head.Version != FormatVersion {
+		return nil, fmt.Errorf("cannot decode the job graph: %w: its format version is %d, but this build supports only versions up to %d; upgrade Weir", ErrFormat, head.Version, FormatVersion)
 	}
 	g := new(Graph)
 	d := json.NewDecoder(bytes.NewReader(b))

@@ -11,29 +11,8 @@ import (
 	"iter"
 )
 
-// Versions of the stored form. A graph has the lowest one that expresses it, so
-// that older processes run what they understand and refuse the rest by name.
-const (
-	FormatVersion = 1
-	// Renumbered: State.Value may give fields of a function's state other ids than
-	// the function does, which are then translated on the way.
-	Renumbered = 2
-	// Paned: State.Form may be InPanes.
-	Paned = 3
-	// Broadcasting: operators keep state that belongs to no key, of kind BroadcastState.
-	Broadcasting = 4
-	// NamedTimers: timers of a function may be stored under other numbers than it gives
-	// them, which its configuration then says.
-	NamedTimers = 5
-	// PlanVersioned: the graph can record a PlanVersion and EditedState, and its operators can have labels.
-	PlanVersioned = 6
-	// PlanVersion3: the PlanVersion or FileVersion can be 3, which a process that reads only version 6 would ignore.
-	PlanVersion3 = 7
-	// RenumberedMembers: like Renumbered, for the members of nested structs.
-	RenumberedMembers = 8
-
-	newestVersion = RenumberedMembers
-)
+// FormatVersion is the version of the stored form. Package migrate decodes earlier ones.
+const FormatVersion = 9
 
 // Limits of one graph. A graph past one of them is refused by Validate.
 const (
@@ -50,44 +29,21 @@ type Graph struct {
 	Version int     `json:"version"`
 	Stages  []Stage `json:"stages"`
 	Edges   []Edge  `json:"edges"`
-	// PlanVersion is the version of the SQL planner that produced the graph. It is zero for version 1 and for pipeline files.
-	PlanVersion int `json:"plan_version,omitempty"`
-	// FileVersion is the plan version of a pipeline file. It is zero below version 3, the first to change such plans.
-	FileVersion int `json:"file_version,omitempty"`
+	// SQL is set if the pipeline was written as a script.
+	SQL bool `json:"sql,omitempty"`
+	// KeptOperators is set if the operators are those of an earlier graph, instead of the compiler's.
+	KeptOperators bool `json:"kept_operators,omitempty"`
+	// KeyLimit is the maximum size of keys and sorted values if it is lower than that of the state backend, and otherwise 0.
+	// It lasts as long as the state, because the retraction of a rejected row must be rejected too.
+	KeyLimit int `json:"key_limit,omitempty"`
 	// EditedState is set if the state derives from an edited savepoint, and therefore cannot be recomputed from the sources.
 	EditedState bool `json:"edited_state,omitempty"`
-	// FormerDestinations identifies the tables and topics that only earlier revisions write to. It requires a PlanVersion.
+	// FormerDestinations identifies the tables and topics that only earlier revisions write to.
 	FormerDestinations []string `json:"former_destinations,omitempty"`
 }
 
-// Lowest is the lowest version that expresses the graph, except for Renumbered, NamedTimers and RenumberedMembers, which
-// depend on the modules.
-func (g *Graph) Lowest() int {
-	if max(g.PlanVersion, g.FileVersion) >= 3 {
-		return PlanVersion3
-	}
-	if g.PlanVersion != 0 || g.EditedState {
-		return PlanVersioned
-	}
-	lowest := FormatVersion
-	for i := range g.Stages {
-		for j := range g.Stages[i].Operators {
-			for _, s := range g.Stages[i].Operators[j].State {
-				switch {
-				case s.Kind == BroadcastState:
-					return Broadcasting
-				case s.Form == InPanes:
-					lowest = Paned
-				}
-			}
-		}
-	}
-	return lowest
-}
-
-// NarrowKeys reports whether keys and sorted values have the size limits of plan versions 1 and 2. A job cannot simply get
-// higher limits, because it must also reject the retraction of a row that it has rejected.
-func (g *Graph) NarrowKeys() bool { return max(g.PlanVersion, g.FileVersion) < 3 }
+// NarrowKeys reports whether the graph has a KeyLimit.
+func (g *Graph) NarrowKeys() bool { return g.KeyLimit > 0 }
 
 // StageID numbers a stage within its graph; it is the stage's index.
 type StageID uint16
@@ -121,19 +77,30 @@ type Operator struct {
 	Backend Backend `json:"backend,omitempty"`
 	// Upstream wires each input to an operator of the same stage; -1 is an edge into the stage.
 	Upstream []Port `json:"upstream,omitempty"`
-	// Label describes the operator for users, and Line is the line of its SQL statement. Only graphs with a
-	// PlanVersion have them.
+	// Label describes the operator for users, and Line is the line of its SQL statement. Only SQL has them.
 	Label string `json:"label,omitempty"`
 	Line  int    `json:"line,omitempty"`
 	// Incomplete marks a view or a sink that may differ from its query's result, because a change was applied
-	// without a backfill. Only graphs with a PlanVersion record it.
+	// without a backfill. Only SQL records it.
 	Incomplete bool `json:"incomplete,omitempty"`
-	// Declared is set if the operator of a pipeline file runs on an operator of another kind. It requires a FileVersion.
+	// Declared is set if the operator of a pipeline file runs on an operator of another kind.
 	Declared *Declaration `json:"declared,omitempty"`
-	// NetChanges, if set, consolidates the operator's input. It requires plan version 3.
+	// NetChanges, if set, consolidates the operator's input.
 	NetChanges *NetChanges `json:"net_changes,omitempty"`
-	// RetractableErrors makes a rejected row wait until the next barrier for its retraction. It requires plan version 3.
+	// RetractableErrors makes a rejected row wait until the next barrier for its retraction.
 	RetractableErrors bool `json:"retractable_errors,omitempty"`
+	// ConvertedFrom names the former layout of the operator's state, which is converted when a checkpoint that still has it is
+	// restored. Later revisions keep it, because they can return to such a checkpoint.
+	ConvertedFrom string `json:"converted_from,omitempty"`
+	// Fault is set if the operator is known to compute wrong results. Its graph does not run.
+	Fault *Fault `json:"fault,omitempty"`
+}
+
+// Fault is a known wrong result of an operator that an earlier release has planned.
+type Fault struct {
+	Cause string `json:"cause"`
+	// Unretractable is set if today's operator would not retract the rows that this one has emitted.
+	Unretractable bool `json:"unretractable,omitempty"`
 }
 
 // Declaration is the kind and the configuration of an operator as clients see them.

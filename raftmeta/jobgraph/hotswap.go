@@ -84,7 +84,7 @@ func unlike(old, now *Operator, was, is int) string {
 // common returns the graph without the properties that may differ. An operator whose name is ignored is identified by its kind.
 func (g *Graph) common(free Leeway) *Graph {
 	out := *g
-	out.Version = FormatVersion // a difference in version also shows elsewhere, or concerns only a configuration
+	out.Version = FormatVersion
 	out.Stages = slices.Clone(g.Stages)
 	seen := map[string]int{}
 	for i := range out.Stages {

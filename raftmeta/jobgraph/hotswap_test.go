@@ -25,7 +25,7 @@ func TestGraphsThatDifferOnlyInFunctionCodeAreAlike(t *testing.T) {
 		"another condition": {func(g *Graph) {
 			g.Stages[0].Operators[1].ID, g.Stages[0].Operators[1].Config = "calc_b", json.RawMessage(`{"where":2}`)
 		}, ""},
-		"another version":     {func(g *Graph) { g.Version = NamedTimers }, ""},
+		"another version":     {func(g *Graph) { g.Version-- }, ""},
 		"spaces":              {func(g *Graph) { g.Stages[0].Operators[0].Config = json.RawMessage(`{ "topic": "t" }`) }, ""},
 		"another topic":       {func(g *Graph) { g.Stages[0].Operators[0].Config = json.RawMessage(`{"topic":"u"}`) }, "operator in has a different configuration"},
 		"another parallelism": {func(g *Graph) { g.Stages[0].Parallelism = 3 }, "parallelism changed from 2 to 3"},

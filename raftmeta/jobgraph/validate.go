@@ -67,8 +67,8 @@ func (v *validator) add(where, text, hint string) {
 
 func (v *validator) limits() {
 	g := v.g
-	if g.Version < FormatVersion || g.Version > newestVersion {
-		v.add("graph", fmt.Sprintf("has version %d, expected %d to %d", g.Version, FormatVersion, newestVersion), "set Version to FormatVersion, or upgrade Weir")
+	if g.Version < 1 || g.Version > FormatVersion {
+		v.add("graph", fmt.Sprintf("has version %d, expected 1 to %d", g.Version, FormatVersion), "set Version to FormatVersion, or upgrade Weir")
 	}
 	if len(g.Stages) == 0 {
 		v.add("graph", "has no stages", "add a source and a sink")
@@ -165,8 +165,6 @@ func (v *validator) states(where string, o *Operator) {
 			if st.Width != 0 {
 				v.add(where, fmt.Sprintf("state %q has a width", st.Name), "only the panes form has a width")
 			}
-		case v.g.Version < Paned:
-			v.add(where, fmt.Sprintf("state %q is stored as panes in a graph of version %d", st.Name, v.g.Version), "set Version to Paned")
 		case o.Backend != InMemory:
 			v.add(where, fmt.Sprintf("state %q is stored as panes, which requires the memory backend", st.Name), "leave Backend empty")
 		case st.TTLMs != 0:
@@ -180,8 +178,6 @@ func (v *validator) states(where string, o *Operator) {
 		}
 		switch {
 		case st.Kind != BroadcastState:
-		case v.g.Version < Broadcasting:
-			v.add(where, fmt.Sprintf("state %q is broadcast in a graph of version %d", st.Name, v.g.Version), "set Version to Broadcasting")
 		case len(o.Key) > 0 || !o.Broadcasts():
 			v.add(where, fmt.Sprintf("broadcast state %q is combined with a key or keyed state", st.Name), "move it to a separate operator")
 		}

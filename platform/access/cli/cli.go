@@ -169,7 +169,7 @@ default is ` + DefaultServer + `.`,
 		commands []*cobra.Command
 	}{
 		{groupRun, []*cobra.Command{a.demoCommand(), a.serverCommand(), a.workerCommand(), a.clusterCommand(), a.devCommand(), a.runCommand(), a.testCommand(), a.sqlCommand(), a.initCommand(), a.runtimeCommand(), a.benchCommand()}},
-		{groupManage, []*cobra.Command{a.topicCommand(), a.moduleCommand(), a.pipelineCommand(), a.checkpointCommand(), a.savepointCommand(), a.backupCommand(), a.stateCommand(), a.functionCommand(), a.statefunCommand(), a.deadLetterCommand(), a.namespaceCommand(), a.tokenCommand(), a.loginCommand(), a.logoutCommand(), a.secretCommand(), a.controllerCommand(), a.storeCommand(), a.kubernetesCommand(), a.connectorCommand()}},
+		{groupManage, []*cobra.Command{a.topicCommand(), a.moduleCommand(), a.pipelineCommand(), a.checkpointCommand(), a.savepointCommand(), a.backupCommand(), a.upgradeCommand(), a.stateCommand(), a.functionCommand(), a.statefunCommand(), a.deadLetterCommand(), a.namespaceCommand(), a.tokenCommand(), a.loginCommand(), a.logoutCommand(), a.secretCommand(), a.controllerCommand(), a.storeCommand(), a.kubernetesCommand(), a.connectorCommand()}},
 		{groupLook, []*cobra.Command{a.whyCommand(), a.debugCommand(), a.usageCommand(), a.auditCommand(), a.doctorCommand(), a.versionCommand()}},
 	} {
 		for _, c := range group.commands {

@@ -137,12 +137,8 @@ func halfOf(s connector.Spec) halfJSON {
 		for _, c := range f.Choices {
 			choices = append(choices, choiceJSON(c))
 		}
-		aliases := append([]string{}, f.Also...)
-		if f.Renamed != "" {
-			aliases = slices.Insert(aliases, 0, f.Renamed)
-		}
 		half.Options = append(half.Options, optionJSON{
-			Name: strings.ReplaceAll(f.Name, connector.AnyName, "NAME"), Aliases: aliases, Type: string(f.Type), Doc: f.Doc,
+			Name: strings.ReplaceAll(f.Name, connector.AnyName, "NAME"), Aliases: append([]string{}, f.Also...), Type: string(f.Type), Doc: f.Doc,
 			Required: f.Required, Default: f.Default, Choices: choices,
 		})
 	}

@@ -113,7 +113,7 @@ revision. With --exit-code, the command exits with code 8 if there are changes.`
 		}),
 	}
 	cmd.Flags().BoolVar(&code, "exit-code", false, "exit with code 8 if there are changes")
-	cmd.Flags().BoolVar(&replan, "replan", false, "preview a move to the latest plan version")
+	cmd.Flags().BoolVar(&replan, "replan", false, "preview the plan that this version compiles for an unchanged file")
 	cmd.Flags().Var(&canary, "canary", "preview a canary deployment to this percentage of keys, such as 5%")
 	a.savepointFlag(cmd, &from)
 	outputFlag(cmd, &o, formatTable, formatJSON)
@@ -229,7 +229,7 @@ provided that the sources still contain all their records and that recomputing t
 existing results cannot change them. The command waits up to 30 seconds for this
 backfill.
 
-With --replan, a SQL pipeline moves to the latest plan version. State is kept if its
+With --replan, an unchanged file is compiled again. State is kept if its
 meaning is unchanged. Otherwise, the rules for a changed query apply.
 
 With --canary 5%, new function code handles only that percentage of the keys, until
@@ -327,7 +327,7 @@ prints a warning; --build rebuilds it.`,
 	f.BoolVar(&cascade, "cascade", false, "apply the change even if it breaks pipelines that read its views")
 	f.BoolVar(&allow, "allow-dropped-state", false, "apply the change even if it drops state")
 	f.BoolVar(&backfill, "backfill", false, "rebuild views and sinks from their sources while the old ones remain readable")
-	f.BoolVar(&replan, "replan", false, "move a SQL pipeline to the latest plan version")
+	f.BoolVar(&replan, "replan", false, "compile the file again even if it is unchanged")
 	f.Var(&canary, "canary", "deploy new function code to this percentage of keys, such as 5%")
 	f.BoolVar(&build, "build", false, "build modules that are missing or whose source has changed")
 	noWaitFlag(cmd, &noWait)

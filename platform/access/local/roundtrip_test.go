@@ -70,12 +70,11 @@ func TestAFileTableReadsBackWhatItWrote(t *testing.T) {
 }
 
 func TestTheReaderDecidesWhetherASinksNullStringIsEmpty(t *testing.T) {
-	const released = "SET 'pipeline.plan-version' = '2';"
-	for _, c := range []struct{ writer, reader, options, want string }{
-		{"", "", "", `null`}, {released, "", "", `null`}, {"", released, "", `""`}, {"", "", ", 'empty_as_string' = 'true'", `""`},
+	for _, c := range []struct{ options, want string }{
+		{"", `null`}, {", 'empty_as_string' = 'true'", `""`},
 	} {
 		table := "CREATE TABLE o (n INT, s STRING) WITH ('connector' = 'file', 'format' = 'csv', 'path' = '" + t.TempDir() + "/'" + c.options + ");\n"
-		got := append(runScript(t, c.writer+table+"INSERT INTO o VALUES (1, CAST(NULL AS STRING)), (2, '')", nil), runScript(t, c.reader+table+"SELECT s FROM o", nil)...)
+		got := append(runScript(t, table+"INSERT INTO o VALUES (1, CAST(NULL AS STRING)), (2, '')", nil), runScript(t, table+"SELECT s FROM o", nil)...)
 		if !slices.Equal(got, []string{`{"s":` + c.want + `}`, `{"s":""}`}) {
 			t.Errorf("%+v: got %s", c, got)
 		}

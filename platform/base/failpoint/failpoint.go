@@ -38,6 +38,8 @@ const (
 	ArchiveAnnounced   = "archive.announced"    // readers can find the copy, the stream is not trimmed
 	SweepDeleted       = "sweep.deleted"        // a sweep deleted one object
 	AttemptStarting    = "attempt.starting"     // the checkpoint is read, no task is open
+	StateConverted     = "state.converted"      // a task has converted its state, which is in no checkpoint yet
+	MigrationPlanned   = "migration.planned"    // a revision of an earlier release is about to be replaced
 	PieceLoaded        = "piece.loaded"         // a piece of state is restored, others are not
 	NameTaken          = "name.taken"           // a successor has its name, the pipeline that had it is still there
 	DifferenceEmitted  = "difference.emitted"   // a sink has received the difference of a backfill, which is in no checkpoint yet

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/worker"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -79,6 +80,10 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 	if s.Graph, err = a.graph(ctx, p.Current.Graph); err != nil {
 		return s, err
 	}
+	if err := migrate.Admit(s.Graph, w.Level); err != nil && !p.Succeeded { // a replaced job only publishes its last output
+		return s, err
+	}
+	s.RestoreConverted = migrate.Restore
 	if w.RollbackGraph != (catalog.Digest{}) {
 		if s.PreviousConfigs, err = a.operatorConfigs(ctx, w.RollbackGraph); err != nil {
 			// A lost graph must not prevent the revision that replaces it from starting.
@@ -106,9 +111,9 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 
 func (a *Agent) graph(ctx context.Context, digest catalog.Digest) (*jobgraph.Graph, error) {
 	b, err := ReadDigest(ctx, a.options.Blobs, objects.Graph(digest), digest)
-	g := &jobgraph.Graph{}
+	var g *jobgraph.Graph
 	if err == nil {
-		err = json.Unmarshal(b, g)
+		g, err = migrate.DecodeGraph(b)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read graph: %w", err)

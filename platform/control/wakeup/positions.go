@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
@@ -90,7 +91,7 @@ func (b *Watcher) graph(ctx context.Context, l scheduler.Listen) (*jobgraph.Grap
 	if err != nil {
 		return nil, fmt.Errorf("read graph: %w", err)
 	}
-	g, err := jobgraph.Decode(text)
+	g, err := migrate.DecodeGraph(text)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the graph: %w: %w", err, connector.ErrPermanent)
 	}

@@ -55,7 +55,7 @@ type Context struct {
 	Resyncs []connector.ResyncRequest
 	// Ephemeral reports that the job takes no checkpoints, so an operator can keep its data outside State.
 	Ephemeral bool
-	// NarrowKeys selects the size limits of plan versions 1 and 2; see jobgraph.Graph.NarrowKeys.
+	// NarrowKeys selects the lower size limits of jobgraph.Graph.KeyLimit.
 	NarrowKeys bool
 	// RetractableErrors reports that Refuse cancels a rejected insert against the rejected retraction of an equal row.
 	RetractableErrors bool

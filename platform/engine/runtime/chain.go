@@ -231,6 +231,9 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 				return nil, nil, n.wrap(err)
 			}
 			out.Items = append(append(out.Items, clockItem(task, clockMicros)), floors...)
+			if n.spec.ConvertedFrom != "" {
+				out.Items = append(out.Items, snapshot.Item{Kind: snapshot.KindConverted, Key: fmt.Sprint(task)})
+			}
 			out.Timers = nextTimers(n.state)
 			wakeBy(&out, n.nextTimer(clockMicros))
 			n.measure()

@@ -16,7 +16,7 @@ import (
 
 // windowed returns a graph with two source tasks followed by keyed windows.
 func windowed(parallelism int) *jobgraph.Graph {
-	return &jobgraph.Graph{Version: jobgraph.Paned, Stages: []jobgraph.Stage{
+	return &jobgraph.Graph{Version: jobgraph.FormatVersion, Stages: []jobgraph.Stage{
 		{ID: 0, Name: "source", Parallelism: 2, Operators: []jobgraph.Operator{{ID: "source", Kind: runtimetest.Source, Outputs: columns}}},
 		{ID: 1, Name: "hop", Parallelism: parallelism, Operators: []jobgraph.Operator{{
 			ID: "hop", Kind: runtimetest.Hop, Inputs: columns, Outputs: columns, Upstream: outside, Key: [][]string{{"key"}},

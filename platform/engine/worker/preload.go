@@ -109,7 +109,7 @@ func loadsAhead(op *jobgraph.Operator) bool {
 			return false
 		}
 	}
-	return runtime.Keyed(op) && op.Backend == jobgraph.InMemory
+	return runtime.Keyed(op) && op.Backend == jobgraph.InMemory && op.ConvertedFrom == ""
 }
 
 func (w *Worker) aheadFor(n Next) *ahead {

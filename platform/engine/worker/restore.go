@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 
+	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/lazy"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // minimalEagerBytes takes a few milliseconds to load. It is the limit for a job that was woken, and for state on disk, which
@@ -42,6 +44,19 @@ func (r *region) restore(backend state.Backend, operator string, states []state.
 		return backend, nil
 	}
 	return nil, errors.Join(err, backend.Close())
+}
+
+// restoreConverted loads all state of an operator from its former layout. The next checkpoint replaces the operator's segments.
+func (r *region) restoreConverted(backend state.Backend, op *jobgraph.Operator, g snapshot.Groups) (state.Backend, error) {
+	backend.Advance(r.job.options.Clock().UnixMicro())
+	err := r.start.RestoreConverted(r.ctx, r.job.options.Blobs, r.start.Manifest, op, g, backend)
+	if err == nil {
+		err = failpoint.Hit(failpoint.StateConverted)
+	}
+	if err != nil {
+		return nil, errors.Join(err, backend.Close())
+	}
+	return backend, nil
 }
 
 // newest binds the attempt in which the region began, which is not always the job's.

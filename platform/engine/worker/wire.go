@@ -307,12 +307,16 @@ func (r *region) newState(op *jobgraph.Operator, groups runtime.Groups) (state.B
 	if m := r.start.Manifest; m != nil {
 		restoredSize{r.job.options.Blobs, m, r.start.Graph, r.start.here}.describe(r.ctx, statePart{op.ID, g}, &options)
 	}
-	if r.start.Foreign {
+	converts := op.ConvertedFrom != "" && r.start.Manifest != nil && !r.start.Manifest.Converted(op.ID)
+	if r.start.Foreign || converts {
 		options.Loading = state.LoadChanged
 	}
 	backend, err := r.job.options.NewState(op.Backend, options)
 	if err != nil || r.start.Manifest == nil {
 		return backend, err
+	}
+	if converts {
+		return r.restoreConverted(backend, op, g)
 	}
 	return r.restore(backend, op.ID, descriptors, g)
 }
@@ -328,7 +332,7 @@ func (r *region) items(op *jobgraph.Operator, task, parallelism int) ([]snapshot
 	dealt := 0
 	for _, ref := range r.start.itemsFor(op) {
 		switch ref.Kind {
-		case snapshot.KindCompaction, omissions.ItemKind:
+		case snapshot.KindCompaction, snapshot.KindConverted, omissions.ItemKind:
 			continue
 		case snapshot.KindSpill, snapshot.KindRetained:
 			out = append(out, snapshot.Item{Kind: ref.Kind, Key: ref.Key, Stored: ref.Chunks})

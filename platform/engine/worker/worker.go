@@ -143,6 +143,8 @@ type Start struct {
 	// Foreign: the manifest is of another's state, a savepoint's. All that is loaded
 	// counts as changed, so that the first checkpoint holds it and names no file of the other.
 	Foreign bool
+	// RestoreConverted is like snapshot.Restore for an operator whose state has a former layout. It can be nil if none has.
+	RestoreConverted func(context.Context, blob.Store, *snapshot.Manifest, *jobgraph.Operator, snapshot.Groups, snapshot.Loader) error
 	// InexactSinks sets runtime.Job.InexactSinks.
 	InexactSinks bool
 	// Woken: the job slept until something came, which is probably little.

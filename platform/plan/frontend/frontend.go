@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/recursive"
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -24,7 +23,10 @@ type Topics = sqlfile.Topics
 
 // Parse parses a pipeline. It returns either a file or problems.
 func Parse(text []byte, topics Topics) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
-	return ParseVersion(text, topics, planversion.Latest)
+	if !IsSQL(text) {
+		return pipelinefile.Parse(text)
+	}
+	return pipelineOf(sqlfile.Parse("", plain(text), topics))
 }
 
 // ScriptName returns the pipeline name that a SQL script sets. It is empty for a pipeline file.
@@ -35,48 +37,13 @@ func ScriptName(text []byte) string {
 	return sqlfile.PipelineName(plain(text))
 }
 
-// ParseVersion is Parse with the plan version that applies unless the script sets one.
-func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
+// ParseMetered is like Parse without topics, but returns an error if the meter stops it.
+func ParseMetered(meter *budget.Meter, text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
 	if !IsSQL(text) {
-		return parseFile(text, version)
-	}
-	return pipelineOf(sqlfile.ParseVersion("", plain(text), topics, version))
-}
-
-// parseFile parses a pipeline file. The versions that plan it alike are all recorded as version 1.
-func parseFile(text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
-	file, problems := pipelinefile.Parse(text)
-	if file != nil && version.Has(planversion.SharedOperators) {
-		file.FileVersion = version.Stored()
-	}
-	return file, problems
-}
-
-// ParseMetered is like ParseVersion without topics, but returns an error if the meter stops it.
-func ParseMetered(meter *budget.Meter, text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
-	return SparseViews(nil).Parse(meter, text, version)
-}
-
-// SparseViews is the value of sqlfile.Request.SparseViews.
-type SparseViews []string
-
-// Parse is like ParseMetered.
-func (v SparseViews) Parse(meter *budget.Meter, text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
-	if !IsSQL(text) {
-		file, problems := parseFile(text, version)
+		file, problems := pipelinefile.Parse(text)
 		return file, problems, nil
 	}
-	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text), Version: version, SparseViews: v})
-	if err != nil {
-		return nil, nil, err
-	}
-	file, problems := pipelineOf(script, problems)
-	return file, problems, nil
-}
-
-// ParseAppending is like ParseMetered for a SQL script whose Iceberg sinks append even if their tables have a primary key.
-func ParseAppending(meter *budget.Meter, text []byte, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
-	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text), Version: version, Appending: true})
+	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text)})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -108,7 +75,7 @@ func pipelineOf(script *sqlfile.Script, problems []pipelinespec.Problem) (*pipel
 // sets another mode, because batch mode would never emit its results. ParseLocal returns an error if the meter stops it.
 func ParseLocal(meter *budget.Meter, text []byte, mayStream bool) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
 	if !IsSQL(text) {
-		file, problems := parseFile(text, planversion.Latest)
+		file, problems := pipelinefile.Parse(text)
 		return file, problems, nil
 	}
 	discard := meter.Scope()

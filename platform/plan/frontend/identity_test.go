@@ -4,9 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -31,40 +29,35 @@ type revisedWorld struct {
 
 func (w revisedWorld) Before() *jobgraph.Graph { return w.before }
 
-// Planning an unchanged script again keeps its job graph. In version 1, that is the graph of a planner without identity.
+// Planning an unchanged script again keeps its job graph.
 func TestEverySQLCaseContinuesItsOwnState(t *testing.T) {
 	cases, err := filepath.Glob("../sqlfile/testdata/cases/*/*.case")
 	if err != nil {
 		t.Fatal(err)
 	}
 	planned := 0
-	for i, name := range cases {
-		for version := planversion.V1; version <= planversion.Latest; version++ {
-			if (i+int(version))%testseed.Size(3, 1) != 0 { // at the quick size, the cases take turns with the versions
-				continue
-			}
-			script, problems := sqlfile.ParseVersion("p", string(scriptOf(t, name)), nil, version)
-			if len(problems) > 0 || len(script.File.Sources) == 0 {
-				continue
-			}
-			plain, problems := planner.Make(script.File, plainWorld{})
+	for _, name := range cases {
+		script, problems := sqlfile.Parse("p", string(scriptOf(t, name)), nil)
+		if len(problems) > 0 || len(script.File.Sources) == 0 {
+			continue
+		}
+		plain, problems := planner.Make(script.File, plainWorld{})
+		if len(problems) > 0 {
+			continue
+		}
+		planned++
+		var before *jobgraph.Graph
+		want, _ := plain.Graph.Digest()
+		for revision := 1; revision <= 2; revision++ {
+			p, problems := planner.Make(script.File, revisedWorld{before: before})
 			if len(problems) > 0 {
-				continue
+				t.Fatalf("%s: %v", name, problems)
 			}
-			planned++
-			var before *jobgraph.Graph
-			want, _ := plain.Graph.Digest()
-			for revision := 1; revision <= 2; revision++ {
-				p, problems := planner.Make(script.File, revisedWorld{before: before})
-				if len(problems) > 0 {
-					t.Fatalf("%s, version %d: %v", name, version, problems)
-				}
-				got, _ := p.Graph.Digest()
-				if got != want && (revision > 1 || p.Graph.PlanVersion == 0) {
-					t.Errorf("%s, version %d: revision %d has another job graph", name, version, revision)
-				}
-				before, want = p.Graph, got
+			got, _ := p.Graph.Digest()
+			if got != want && revision > 1 {
+				t.Errorf("%s: revision %d has another job graph", name, revision)
 			}
+			before, want = p.Graph, got
 		}
 	}
 	if planned < 500 {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -17,7 +16,7 @@ CREATE TABLE labels (label STRING) WITH ('connector' = 'topic', 'topic' = 'label
 CREATE MODEL m INPUT (text STRING) OUTPUT (label STRING) WITH ('provider' = 'openai', 'endpoint' = 'https://a.test/chat/completions', 'model' = 'small');
 INSERT INTO labels SELECT label FROM ML_PREDICT(TABLE reviews, MODEL m, DESCRIPTOR(body));`
 	plan := func(text string, before *jobgraph.Graph) (graph *jobgraph.Graph, id string) {
-		s, problems := sqlfile.ParseVersion("p", text, nil, planversion.Latest)
+		s, problems := sqlfile.Parse("p", text, nil)
 		if len(problems) > 0 {
 			t.Fatal(problems)
 		}

@@ -54,14 +54,6 @@ func (c Connector) SettingsFor(columns *schema.Schema) connector.Settings {
 	return c.Spec().Settings(c.Options, columns)
 }
 
-// OptionName returns the documented name of a stored option.
-func (c Connector) OptionName(stored string) string {
-	if f, _ := c.Spec().Field(stored); f != nil && f.Renamed != "" {
-		return f.Renamed
-	}
-	return stored
-}
-
 // Spec returns the declaration of the options.
 func (c Connector) Spec() connector.Spec {
 	specOf := connectors.SourceSpec

@@ -7,7 +7,7 @@ import (
 )
 
 // role is what a field of a configuration means for lineage. The field declares it with a tag such as `lineage:"column"`,
-// and a field without a tag counts as it is written. Operator IDs depend on the roles, so those of released fields are frozen.
+// and a field without a tag counts as it is written. Operator IDs depend on the roles, so the role of a field must not change.
 type role string
 
 const (

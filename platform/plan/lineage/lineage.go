@@ -125,7 +125,11 @@ func (t *Tracer) Upstream(id string) []*jobgraph.Operator {
 func (t *Tracer) stream(p physical.Port) *Stream {
 	if t.known[p] == nil {
 		t.known[p] = &Stream{} // ends a cycle
-		t.known[p] = t.trace(p.Node, p.Output)
+		s := *t.trace(p.Node, p.Output)
+		if f := p.Node.Stored.Fault; f != nil && f.Unretractable { // no other plan can continue from these rows
+			s.origin = Fingerprint(s.origin, f.Cause)
+		}
+		t.known[p] = &s
 	}
 	return t.known[p]
 }

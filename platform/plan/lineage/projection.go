@@ -79,9 +79,6 @@ func (t *Tracer) expression(s *Stream, n *expr.Node, functions map[string]string
 	}
 	name := cmp.Or(functions[n.Name], n.Name)
 	parts, constant := []any{n.Op, name, n.Type.Plain(), n.Value, n.Zone}, n.Op == expr.OpConstant
-	if n.Corrected && !n.IsCast() { // ADR 136
-		parts = append(parts, "corrected")
-	}
 	if n.Strict {
 		parts = append(parts, "strict")
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // Label describes an operator of a SQL pipeline for users, for example "GROUP BY city: SUM(amount)". It is empty for
-// other operators, whose IDs were chosen by users. Graphs of plan version 1 store no labels.
+// other operators, whose IDs were chosen by users.
 func Label(o *jobgraph.Operator) string {
 	if o.Label != "" {
 		return o.Label

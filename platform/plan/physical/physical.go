@@ -1,5 +1,5 @@
 // Package physical is the typed form of a job graph. The planner creates its nodes, and LoadPlan restores them from a stored
-// graph of any released version. Services use it instead of decoding configurations themselves, so that only the operator
+// graph. Services use it instead of decoding configurations themselves, so that only the operator
 // registry knows which kind has which type.
 package physical
 

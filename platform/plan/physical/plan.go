@@ -70,7 +70,7 @@ func (n *Node) Title() string { return Title(n.Stored) }
 // Node returns the node with an ID, or nil.
 func (p *Plan) Node(id string) *Node { return p.byID[id] }
 
-// LoadPlan returns the typed plan of a job graph of any released version. A graph does not record whether a function emits
+// LoadPlan returns the typed plan of a job graph. A graph does not record whether a function emits
 // retractions, so the output of every function counts as a changelog. It also omits the alternate keys of windows.
 func LoadPlan(g *jobgraph.Graph) *Plan { return NewPlan(g, nil) }
 

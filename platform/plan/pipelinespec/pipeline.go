@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/valuerange"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -51,21 +50,16 @@ type Pipeline struct {
 	Endpoints []Endpoint `json:"Endpoints,omitempty"`
 	// Warnings are those of the SQL script from which the file was compiled.
 	Warnings []Problem `json:"-"`
-	// PlanVersion is the plan version of a SQL script, as the job graph records it.
-	PlanVersion int `json:"PlanVersion,omitempty"`
-	// FileVersion is the plan version of a pipeline file, as the job graph records it.
-	FileVersion int `json:"FileVersion,omitempty"`
+	// SQL is set if the pipeline was written as a script.
+	SQL bool `json:"SQL,omitempty"`
+	// KeptOperators is set if the operators come from a job graph, because compiling the script would not keep their state.
+	KeptOperators bool `json:"KeptOperators,omitempty"`
 	// WithoutBackfill names the views that start from the current positions when they are added, as do their added columns.
 	WithoutBackfill []string `json:"WithoutBackfill,omitempty"`
 	// NoBackfill applies the same to all views and sinks.
 	NoBackfill bool `json:"NoBackfill,omitempty"`
 	// Indexes are the indexes of the views.
 	Indexes []Index `json:"Indexes,omitempty"`
-}
-
-// Version returns the plan version of a script or a pipeline file.
-func (p *Pipeline) Version() planversion.Version {
-	return max(planversion.V1, planversion.Version(p.PlanVersion), planversion.Version(p.FileVersion))
 }
 
 // Checkpoint configures checkpoints and scheduled savepoints. Zero values select the defaults.
@@ -82,7 +76,7 @@ type Checkpoint struct {
 // State configures the storage of keyed state.
 type State struct {
 	Backend Text `json:"Backend"` // Auto, Memory or Disk; empty means Auto
-	// Expires is set if a SQL script of plan version 2 has a state TTL.
+	// Expires is set if a SQL script has a state TTL.
 	Expires bool `json:"Expires,omitempty"`
 }
 
@@ -131,7 +125,7 @@ type Source struct {
 	// Ranges are the values that the filters of an ad hoc query or a local run accept.
 	Ranges []valuerange.Range `json:"Ranges,omitempty"`
 	Pos    Pos                `json:"Pos"`
-	Line   int                `json:"Line,omitempty"` // of the CREATE TABLE statement, from plan version 2 on
+	Line   int                `json:"Line,omitempty"` // of the CREATE TABLE statement
 }
 
 // The default and the minimum idle time before a pipeline sleeps. There is a minimum because going to sleep and waking
@@ -174,10 +168,10 @@ type Operator struct {
 	Config      json.RawMessage `json:"Config,omitempty"`
 	Window      json.RawMessage `json:"Window,omitempty"` // makes the function a window function
 	Pos         Pos             `json:"Pos"`
-	Line        int             `json:"Line,omitempty"` // of the first SQL statement that uses it, from plan version 2 on
+	Line        int             `json:"Line,omitempty"` // of the first SQL statement that uses it
 	// AlternateKeys are subsets of Key that determine its other columns.
 	AlternateKeys [][]string `json:"AlternateKeys,omitempty"`
-	// UniqueKey lists the columns that identify a row of a view, as the logical plan proves. It is set from plan version 3 on.
+	// UniqueKey lists the columns that identify a row of a view, as the logical plan proves.
 	UniqueKey []string `json:"UniqueKey,omitempty"`
 }
 

@@ -8,9 +8,9 @@ import (
 	"fmt"
 )
 
-// storedFormat increases when the meaning of a field changes. A reader that finds another number or an unknown field
-// parses the pipeline's text again.
-const storedFormat = 1
+// storedFormat increases when the meaning of a field changes. Package migrate rebuilds a plan of another format
+// from its job graph.
+const storedFormat = 2
 
 // ErrStored reports a stored plan that this build cannot use.
 var ErrStored = errors.New("the stored plan is corrupt or was written by a different version of Weir")

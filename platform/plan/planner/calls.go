@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -198,7 +197,7 @@ func (l *logical) declared(call pipelinespec.Call, f *callee, at *expr.Node) {
 		return
 	}
 	for i, a := range at.Args {
-		rounded := l.has(planversion.ExactTypes) && a.Type.Kind == sqltype.Decimal && !scalar.Holds(f.takes[i], a.Type)
+		rounded := l.file.SQL && a.Type.Kind == sqltype.Decimal && !scalar.Holds(f.takes[i], a.Type)
 		if rounded || !becomes(a.Type, f.takes[i]) {
 			l.problem(call.Function.Pos, hint, "function %s expects type %s for argument %d, but the declaration specifies %s", f.Name, f.takes[i].Plain(), i+1, a.Type.Plain())
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -41,7 +40,7 @@ func (p *placer) sourceConfig(n *node) source.Config {
 	c.LatenessMs, c.IdleMs = s.EventTime.Lateness.Milliseconds(), s.EventTime.Idle.Milliseconds()
 	c.MaxDriftMs, c.MaxAheadMs = s.EventTime.MaxDrift.Milliseconds(), p.maxAhead(s).Milliseconds()
 	c.DeadLetters, c.Ranges, c.VersionKey, c.SharedLog = n.letters, s.Ranges, s.VersionKey, p.logs[n]
-	c.AwaitUpdates = len(s.VersionKey) > 0 && p.has(planversion.NetChanges)
+	c.AwaitUpdates = len(s.VersionKey) > 0
 	if n.letters {
 		c.Projections = s.Projections
 	}
@@ -69,8 +68,7 @@ func (l *logical) maxAhead(s *pipelinespec.Source) time.Duration {
 	case d != 0:
 		return d
 	}
-	w, ok := l.world.(Bounding)
-	if !ok || !w.BoundsTime() || s.Topic.Value == "" || s.Bounded {
+	if _, live := l.world.(Revised); !live || s.Topic.Value == "" || s.Bounded {
 		return 0
 	}
 	return DefaultMaxAhead
@@ -148,7 +146,7 @@ func (p *placer) sinkConfig(n *node) sink.Config {
 		p.plan.Guarantee = connector.ExactlyOnce
 	}
 	if c.Guarantee == connector.AtLeastOnce && c.Mode == connector.Upsert && slices.ContainsFunc(n.inputs, port.isChangelog) {
-		c.Deferred = p.defersUpserts(n)
+		c.Deferred = true // outdated rows would remain after a failure
 	}
 	if group := p.commitGroup(n); group != nil {
 		c.CommitGroup = group[0].id()
@@ -167,27 +165,10 @@ func (p *placer) sinkConfig(n *node) sink.Config {
 
 func (p port) isChangelog() bool { return p.node.Outputs[p.output].Changelog }
 
-// defersUpserts reports whether an at-least-once upsert sink writes only committed rows, and warns if it does not.
-// Plan version 2 does so only without a fixed checkpoint interval.
-func (p *placer) defersUpserts(n *node) bool {
-	if p.file.Version().Has(planversion.NetChanges) || p.has(planversion.DeferredUpserts) && p.file.Checkpoint.Interval == 0 {
-		return true
-	}
-	hint := "use exactly-once delivery"
-	if p.has(planversion.DeferredUpserts) {
-		hint += ", or remove the checkpoint interval"
-	}
-	p.plan.Warnings = append(p.plan.Warnings, pipelinespec.Problem{
-		Pos: n.pos, Hint: hint,
-		Message: fmt.Sprintf("sink %s writes updates before they are checkpointed, so outdated rows can remain in it after a failure", n.name),
-	})
-	return false
-}
-
 // deadLetterConfig writes dead letters as columns, so that a record's bytes stay as they were.
 func (p *placer) deadLetterConfig() sink.Config {
 	guarantee := p.plan.Guarantee
-	if p.has(planversion.ViewDeadLetters) && slices.ContainsFunc(p.nodes, func(n *node) bool { return n.Kind == view.Kind }) {
+	if p.file.SQL && slices.ContainsFunc(p.nodes, func(n *node) bool { return n.Kind == view.Kind }) {
 		guarantee = connector.ExactlyOnce // as the view is
 	}
 	return sink.Config{

@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	formats "github.com/weirstream/weir/platform/record/format/all"
@@ -131,7 +130,7 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 		return // topics and directories use the file's setting; wholeFiles handles the others
 	}
 	n.chosen.Guarantee = traits.Guarantees[0]
-	n.deferred = traits.WaitsForCheckpoint || traits.MayWaitForCheckpoint && l.file.Version().Has(planversion.DeferredRequests) && l.file.Checkpoint.Interval == 0
+	n.deferred = traits.WaitsForCheckpoint || traits.MayWaitForCheckpoint && l.file.Checkpoint.Interval == 0
 	if traits.CommitKey != "" {
 		n.commitKey = kind + " " + traits.CommitKey
 	}
@@ -149,9 +148,7 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 // waysOut returns a hint on how to make a sink accept updates, or a query append-only.
 func waysOut(spec connector.Spec, s *pipelinespec.Sink) string {
 	var ways []string
-	if s.Replaces && s.Key.Value == "" && connectors.SinkCapabilities(s.Connector.Value).IgnoredKeys {
-		ways = append(ways, "set 'write.upsert.enabled' = 'true' to replace rows by key")
-	} else if f, _ := spec.Field("key"); f != nil && s.Key.Value == "" {
+	if f, _ := spec.Field("key"); f != nil && s.Key.Value == "" {
 		ways = append(ways, "declare a key to write upserts (PRIMARY KEY in SQL, key: in a pipeline file)")
 	}
 	if f, _ := spec.Field("format"); f != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -32,7 +31,7 @@ type computed struct {
 }
 
 // expressions converts a project operator with expressions to a calc. It returns false if there are none.
-func expressions(version planversion.Version, raw json.RawMessage, inputs []native.Input) (native.Plan, bool, error) {
+func expressions(raw json.RawMessage, inputs []native.Input) (native.Plan, bool, error) {
 	var w written
 	if json.Unmarshal(raw, &w) != nil {
 		return native.Plan{}, false, nil //nolint:nilerr // planning the projection reports it
@@ -51,7 +50,7 @@ func expressions(version planversion.Version, raw json.RawMessage, inputs []nati
 	if w.KindColumn != "" {
 		return native.Plan{}, true, native.Refuse("add a second project operator after this one", "kind_column cannot be combined with expressions")
 	}
-	in := columns{inputs[0].Schema, version}
+	in := columns{inputs[0].Schema}
 	var c calc.Config
 	if len(w.Where) > 0 && string(w.Where) != "null" {
 		if where == "" {
@@ -125,7 +124,7 @@ func (c columns) bind(text string, how func(*scalar.Binder, syntax.Expr) (*expr.
 	e, problem := syntax.ParseExpr(text)
 	if problem == nil {
 		var n *expr.Node
-		if n, problem = how(&scalar.Binder{Scope: c, Zone: "UTC", Lossless: true, PlanVersion: c.version}, e); problem == nil {
+		if n, problem = how(&scalar.Binder{Scope: c, Zone: "UTC"}, e); problem == nil {
 			if new(expr.Sizes).Of(n).Nodes > expr.MaxNodes {
 				return nil, native.Refuse("compute parts of it in a preceding operator", "an expression exceeds the limit of %d operations", expr.MaxNodes)
 			}
@@ -139,7 +138,6 @@ func (c columns) bind(text string, how func(*scalar.Binder, syntax.Expr) (*expr.
 // columns makes a schema the scope of an expression.
 type columns struct {
 	*schema.Schema
-	version planversion.Version
 }
 
 func (c columns) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {

@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -37,7 +36,7 @@ func IsExtended(config any) bool {
 
 func (id *identity) declinesBackfill(n *node) bool {
 	c, isView := n.Config.(view.Config)
-	return id.has(planversion.AddedColumns) && (id.file.NoBackfill || isView && slices.Contains(id.file.WithoutBackfill, c.Name))
+	return id.file.NoBackfill || isView && slices.Contains(id.file.WithoutBackfill, c.Name)
 }
 
 // extend is like adapt for state that lacks columns.

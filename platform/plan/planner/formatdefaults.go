@@ -5,16 +5,15 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// setDefaults enables the flags that released plan versions lack: those that the connector declares as automatic, and
-// those that SQL requests with a null value. A source or sink that has run without a flag continues without it, because
+// setDefaults enables the flags that the connector declares as automatic, and those that SQL
+// requests with a null value. A source or sink that has run without a flag continues without it, because
 // its stored rows would otherwise differ from their retractions. See ADR 158.
 func (p *placer) setDefaults(n *node, c lineage.Connector, rows *schema.Schema) {
-	if !p.has(planversion.CorrectedValues) {
+	if !p.file.SQL {
 		return
 	}
 	was, wasRows := p.previousConnector(n, c)

@@ -11,9 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/twophase"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -93,16 +91,6 @@ func typedColumns(columns *schema.Schema, s *lineage.Stream) (out []string) {
 	return out
 }
 
-// isSQL reports whether the pipeline was compiled from a script. Operators of pipeline files keep their given names.
-func (l *logical) isSQL() bool {
-	return l.file.PlanVersion != 0 || slices.ContainsFunc(l.file.Operators, func(o pipelinespec.Operator) bool { return o.Relational })
-}
-
-// has reports whether the pipeline is planned with a feature. A pipeline file has none of those of SQL.
-func (l *logical) has(f planversion.Feature) bool {
-	return planversion.Version(l.file.PlanVersion).Has(f)
-}
-
 // identify gives the sources and the stateful operators of a plan their final IDs, and returns the resulting plan.
 func (l *logical) identify(first *Plan, before *jobgraph.Graph) (*Plan, []pipelinespec.Problem) {
 	id := &identity{logical: l, before: twophase.Merge(cmp.Or(before, &jobgraph.Graph{})), claimed: map[string]bool{}, taken: map[string]bool{}, reused: map[*node]bool{}}
@@ -151,8 +139,7 @@ func (id *identity) matchSources(g *jobgraph.Graph) {
 	}
 	renamed := func(n *node, old *jobgraph.Operator) bool {
 		was, is := lineage.ConnectorOf(old), sources[n]
-		return was.Location() == is.Location() && was.Settings().Text("start") == is.Settings().Text("start") &&
-			(id.has(planversion.StateIdentity) || is.Kind == connectors.Values)
+		return was.Location() == is.Location() && was.Settings().Text("start") == is.Settings().Text("start")
 	}
 	for _, matches := range []func(*node, *jobgraph.Operator) bool{sameName, renamed} {
 		for _, n := range id.nodes {
@@ -244,7 +231,7 @@ func (id *identity) matchOperators(plan *physical.Plan) {
 			n.name = id.unused(id.freshName(n, describe(naming, operators[n].Node)))
 		}
 	}
-	// Remove the operators whose only readers now share another operator. Version 1 graphs can have other unread ones.
+	// Remove the operators whose only readers now share another operator.
 	needed := id.feeding(isResult)
 	id.nodes = slices.DeleteFunc(id.nodes, func(n *node) bool { return wasNeeded[n] && !needed[n] })
 }
@@ -266,7 +253,7 @@ func (id *identity) matchAll(nodes []*node, operators map[*node]*described, cand
 		when(func(now, old *described) bool { return now.Stored.ID == old.Stored.ID }),
 		when(func(now, old *described) bool { // of two operators that differ only in their TTL, the unchanged one
 			is, was := now.Stored, old.Stored
-			return id.has(planversion.QueryTTL) && is.Label == was.Label && slices.Equal(is.Inputs, was.Inputs) && slices.Equal(is.Outputs, was.Outputs) &&
+			return is.Label == was.Label && slices.Equal(is.Inputs, was.Inputs) && slices.Equal(is.Outputs, was.Outputs) &&
 				slices.EqualFunc(now.State, old.State, func(a, b jobgraph.State) bool { return a.TTLMs == b.TTLMs })
 		}),
 		when(func(now, old *described) bool {
@@ -314,11 +301,11 @@ func sameLayout(now, old *described) bool {
 	return true
 }
 
-// freshName returns the ID of an operator that starts empty. In plan version 2, the hash of the configuration that the
+// freshName returns the ID of an operator that starts empty. The hash of the configuration that the
 // SQL compiler has put into the name is replaced by a hash of the layout.
 func (id *identity) freshName(n *node, d *described) string {
 	cut := strings.LastIndexByte(n.name, '_')
-	if !id.has(planversion.StateIdentity) || cut < 0 || strings.Contains(n.name, ".") {
+	if cut < 0 || strings.Contains(n.name, ".") {
 		return n.name
 	}
 	return n.name[:cut+1] + d.layout()[:idHashLength]

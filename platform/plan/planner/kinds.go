@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -21,12 +20,11 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // translation converts a configuration in a pipeline file to an operator's kind and configuration.
-type translation func(version planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (kind string, config any, err error)
+type translation func(raw json.RawMessage, inputs []native.Input, key []string) (kind string, config any, err error)
 
 // translated contains the kinds of pipeline files that run on the SQL operators.
 var translated = map[string]translation{
@@ -81,7 +79,7 @@ type writtenAggregate struct {
 // windowNames maps the window names of pipeline files to those of the operators.
 var windowNames = map[string]string{"tumbling": assigner.Tumble, "sliding": assigner.Hop, "cumulating": assigner.Cumulate, "session": "session"}
 
-func windowKind(_ planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
+func windowKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var of struct{ Window string }
 	if json.Unmarshal(raw, &of) == nil && (of.Window == customwindow.Count || of.Window == customwindow.Global) {
 		return "", nil, native.Refuse("replace the 'kind' and 'config' fields with 'function: NAME' and 'window: {type: "+of.Window+", …}'", "a %s window requires a window function", of.Window)
@@ -210,7 +208,7 @@ func (a *writtenAggregate) parameters(call *aggfunc.Call, defaultSeparator strin
 	return nil
 }
 
-func deduplicateKind(_ planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
+func deduplicateKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var w struct {
 		Keep string `json:"keep"`
 		By   string `json:"by"`
@@ -232,13 +230,12 @@ func deduplicateKind(_ planversion.Version, raw json.RawMessage, inputs []native
 	return rank.Kind, c, nil
 }
 
-func topKind(_ planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
+func topKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var w struct {
-		N     int64         `json:"n"`
-		By    []ordering.By `json:"by"`
-		Rank  string        `json:"rank_column"`
-		Place string        `json:"place"` // the released name of rank_column
-		TTL   span          `json:"ttl"`
+		N    int64         `json:"n"`
+		By   []ordering.By `json:"by"`
+		Rank string        `json:"rank_column"`
+		TTL  span          `json:"ttl"`
 	}
 	if err := native.Decode(raw, &w); err != nil {
 		return "", nil, err
@@ -246,10 +243,10 @@ func topKind(_ planversion.Version, raw json.RawMessage, inputs []native.Input, 
 	if len(inputs) != 1 || len(key) == 0 || w.N < 1 || len(w.By) == 0 {
 		return "", nil, native.Refuse("for example, set key: [shop] and config: {n: 3, by: [{column: amount, descending: true}]}", "a 'top' operator requires one input, a key, and the settings 'n' and 'by'")
 	}
-	return rank.Kind, rank.Config{First: 1, Last: w.N, Order: w.By, Number: cmp.Or(w.Rank, w.Place), TTLMs: w.TTL.Milliseconds()}, nil
+	return rank.Kind, rank.Config{First: 1, Last: w.N, Order: w.By, Number: w.Rank, TTLMs: w.TTL.Milliseconds()}, nil
 }
 
-func unionKind(_ planversion.Version, raw json.RawMessage, _ []native.Input, _ []string) (string, any, error) {
+func unionKind(raw json.RawMessage, _ []native.Input, _ []string) (string, any, error) {
 	var c struct{}
 	return union.Kind, c, native.Decode(raw, &c)
 }
@@ -268,8 +265,8 @@ type writtenJoin struct {
 	} `json:"within"`
 }
 
-// joinKind translates a join. An inner join without a condition keeps its released operator.
-func joinKind(version planversion.Version, raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
+// joinKind translates a join. An inner join without a condition is planned by package filejoin.
+func joinKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(raw, &fields) != nil || fields["type"] == nil && fields["where"] == nil && fields["within"] == nil {
 		return "", nil, nil //nolint:nilerr // planning the operator reports it
@@ -293,7 +290,7 @@ func joinKind(version planversion.Version, raw json.RawMessage, inputs []native.
 		if err != nil {
 			return "", nil, err
 		}
-		if c.Condition, err = (columns{pair, version}).condition(w.Where); err != nil {
+		if c.Condition, err = (columns{pair}).condition(w.Where); err != nil {
 			return "", nil, err
 		}
 	}

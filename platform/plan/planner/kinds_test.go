@@ -23,7 +23,7 @@ func TestPipelineFileKindsBecomeOperators(t *testing.T) {
 		{`{kind: deduplicate, input: visits, key: [user]}`, "rank", "user:utf8,points:int32?,at:timestamp"},
 		{`{kind: join, inputs: [visits, orders], key: [user], config: {within: {time: at, right_time: paid_at, after: 5m}, right_prefix: order_}}`,
 			"interval_join", "user:utf8,points:int32?,at:timestamp,order_user:utf8,order_amount:int64,order_paid_at:timestamp"},
-		{`{kind: join, inputs: [visits, orders], key: [user], config: {right_key: [user], ttl: 1h}}`, "join", "user:utf8,points:int32?,at:timestamp,amount:int64,paid_at:timestamp"},
+		{`{kind: join, inputs: [visits, orders], key: [user], config: {right_key: [user], ttl: 1h}}`, "equijoin", "user:utf8,points:int32?,at:timestamp,amount:int64,paid_at:timestamp"},
 	} {
 		p, problems := plan(t, world(t, ""), visits, "  made: "+c.operator, "made")
 		if len(problems) > 0 {
@@ -33,9 +33,6 @@ func TestPipelineFileKindsBecomeOperators(t *testing.T) {
 		_, op, ok := p.Graph.Operator("made")
 		if !ok || op.Kind != c.kind || op.Outputs[0] != c.columns {
 			t.Errorf("%s: kind %s gives %s, want %s and %s", c.operator, op.Kind, op.Outputs[0], c.kind, c.columns)
-		}
-		if want := map[string]int{"window": jobgraph.Paned}[c.kind]; want > 0 && p.Graph.Version != want {
-			t.Errorf("%s: the graph has version %d, want %d", c.operator, p.Graph.Version, want)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package planner
 import (
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/physical"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -16,9 +15,9 @@ func IsGeneratedID(id string) bool { return physical.IsGeneratedID(id) }
 // Title is physical.Title.
 func Title(o *jobgraph.Operator) string { return physical.Title(o) }
 
-// label stores the label and the line of an operator. Graphs of plan version 1 have neither.
+// label stores the label and the line of an operator.
 func (p *placer) label(n *node, o *jobgraph.Operator) {
-	if !p.has(planversion.Labels) {
+	if !p.file.SQL {
 		return
 	}
 	switch o.Line = n.line; {

@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -71,7 +70,7 @@ func (l *logical) native(n *node) {
 	var err error
 	computes, relational := false, o.Relational
 	if translate != nil {
-		to, made, err := translate(l.file.Version(), o.Config, inputs, key)
+		to, made, err := translate(o.Config, inputs, key)
 		if err != nil {
 			l.refused(n, err)
 			return
@@ -91,7 +90,7 @@ func (l *logical) native(n *node) {
 		config = l.modelConfig(n, config)
 	}
 	if name == project.Kind && len(key) == 0 {
-		p, computes, err = expressions(l.file.Version(), o.Config, inputs)
+		p, computes, err = expressions(o.Config, inputs)
 	}
 	if computes {
 		name = calc.Kind
@@ -99,7 +98,7 @@ func (l *logical) native(n *node) {
 		p, err = kind.Plan(config, inputs, key)
 	}
 	translator, shared := p.Config.(native.Translator)
-	if shared = shared && l.file.Version().Has(planversion.SharedOperators); shared {
+	if shared {
 		n.declared = &jobgraph.Declaration{Kind: name}
 		if n.declared.Config, err = json.Marshal(p.Config); err == nil {
 			name, config, err = translator.Translate(inputs, p.Output)
@@ -113,7 +112,7 @@ func (l *logical) native(n *node) {
 		return
 	}
 	n.adopt(name, &p)
-	n.letters = n.letters && (computes || relational || len(p.Key) > 0 && (shared || l.renewed())) // without a key there is nothing that a row of the others could be refused for
+	n.letters = n.letters && (computes || relational || len(p.Key) > 0) // without a key there is nothing that a row of the others could be refused for
 }
 
 // written returns the configuration of a native operator before it is planned. It is JSON if it comes from the pipeline, and
@@ -123,12 +122,6 @@ func (n *node) written() any {
 		return n.Config
 	}
 	return n.operator.Config
-}
-
-// renewed tells whether operators that were released without dead letters have them.
-func (l *logical) renewed() bool {
-	w, ok := l.world.(Renewal)
-	return ok && w.Renewed()
 }
 
 // refused notes what is wrong with a configuration.

@@ -5,7 +5,6 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -44,7 +43,7 @@ func (n *node) deriveFlow() {
 // netChanges returns how the input of a sink is consolidated, or nil if the sink receives every change.
 func (l *logical) netChanges(n *node, c *sink.Config) *jobgraph.NetChanges {
 	waitsForCheckpoints := c.Guarantee == connector.ExactlyOnce || c.Deferred
-	if !l.file.Version().Has(planversion.NetChanges) || l.file.AllChanges || !waitsForCheckpoints || c.Mode == connector.Append ||
+	if l.file.AllChanges || !waitsForCheckpoints || c.Mode == connector.Append ||
 		!n.flow.intermediate || !n.inputs[0].isChangelog() {
 		return nil
 	}
@@ -78,7 +77,7 @@ func (n *node) partitionRetractions() {
 
 // retractsErrors reports whether the retraction of a row that a node has rejected cancels the error.
 func (l *logical) retractsErrors(n *node) bool {
-	return l.file.Version().Has(planversion.RetractableErrors) && registry.Of(n.Kind).RejectsByValue &&
+	return registry.Of(n.Kind).RejectsByValue &&
 		(n.declared == nil || len(n.State) == 0) && // the stateful operators of pipeline files also reject inconsistent changelogs
 		slices.ContainsFunc(n.inputs, port.isChangelog) && n.Output(0).Changelog
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -42,7 +41,7 @@ func (n *node) fickle() (computes, chooses bool) {
 // asked returns the input of a sink. It changes only the output of a fickle operator.
 func (l *logical) asked(sink *node, from port) port {
 	computes, chooses := from.node.fickle()
-	if !computes || from.output > 0 {
+	if !computes || from.output > 0 || l.file.KeptOperators {
 		return from
 	}
 	if sink.chosen.Mode == connector.Upsert && !chooses {
@@ -62,7 +61,7 @@ func (l *logical) last(sink, n *node) (port, bool) {
 	if len(n.modules) > 0 {
 		return port{}, false // only built-in functions can be computed last
 	}
-	if l.has(planversion.SharedCalls) && l.readers(n) > 1 {
+	if l.file.SQL && l.readers(n) > 1 {
 		return port{}, false // all readers must receive the same values
 	}
 	c, _ := calcOf(n)

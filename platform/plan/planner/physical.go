@@ -71,14 +71,14 @@ func MakeMetered(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale S
 func makePlan(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scale) (*Plan, []pipelinespec.Problem) {
 	l := resolve(meter, f, w, scale)
 	if len(l.problems) > 0 {
-		for i := 0; i < len(l.problems) && l.isSQL(); i++ {
+		for i := 0; i < len(l.problems) && l.file.SQL; i++ {
 			p := &l.problems[i]
 			p.Message, p.Hint = sqltype.InSQLTerms(p.Message), sqltype.InSQLTerms(p.Hint)
 		}
 		return nil, l.problems
 	}
 	plan, problems := l.build()
-	if r, ok := w.(Revised); ok && len(problems) == 0 && l.isSQL() {
+	if r, ok := w.(Revised); ok && len(problems) == 0 && l.file.SQL {
 		plan, problems = l.identify(plan, r.Before())
 	}
 	if len(problems) == 0 && len(f.Indexes) > 0 {
@@ -94,7 +94,7 @@ func makePlan(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scal
 func (l *logical) build() (*Plan, []pipelinespec.Problem) {
 	f := l.file
 	p := &placer{logical: l, places: map[*node]place{}, typed: map[string]*physical.Node{}, plan: &Plan{
-		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion, FileVersion: f.FileVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
+		File: f, Graph: &jobgraph.Graph{Version: jobgraph.FormatVersion, SQL: f.SQL, KeptOperators: f.KeptOperators}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
 		Changes: map[string]bool{}, IDs: map[string]string{}, Reused: map[string]bool{},
 	}}
 	if previous, ok := p.sharesConnections(); ok {
@@ -113,7 +113,6 @@ func (l *logical) build() (*Plan, []pipelinespec.Problem) {
 		return nil, []pipelinespec.Problem{{Message: err.Error()}}
 	}
 	p.backend()
-	p.plan.Graph.Version = p.plan.Graph.Lowest()
 	if err := p.plan.Graph.Validate(); err != nil {
 		if limit := (*jobgraph.Problem)(nil); errors.As(err, &limit) && limit.Where == "graph" {
 			return nil, []pipelinespec.Problem{{Message: "the pipeline's job graph " + limit.Text, Hint: limit.Hint}}

@@ -14,7 +14,7 @@ func (l *logical) port(t pipelinespec.Text) (port, bool) {
 	if !ok || p.output > 0 {
 		return p, ok
 	}
-	if computes, _ := p.node.fickle(); computes {
+	if computes, _ := p.node.fickle(); computes && !l.file.KeptOperators { // those include the operator that stores the rows
 		p.node = l.remember(p.node)
 	}
 	return p, true

@@ -153,7 +153,7 @@ func TestAnUnchangedFileKeepsItsPlan(t *testing.T) {
 		t.Fatal(err)
 	}
 	f, _ := pipelinefile.Parse(text)
-	first, problems := planner.Make(f, w)
+	first, problems := planner.Make(f, revised{w, nil})
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}

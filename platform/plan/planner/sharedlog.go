@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
@@ -27,7 +26,7 @@ type LogSharing interface {
 // previous graph, which can be empty.
 func (l *logical) sharesConnections() (*jobgraph.Graph, bool) {
 	w, ok := l.world.(LogSharing)
-	if !ok || l.isSQL() && !l.has(planversion.SharedConnections) {
+	if !ok {
 		return nil, false
 	}
 	previous, shares := w.SharesLogs()
@@ -104,7 +103,7 @@ func (l *logical) logGroups(previous *jobgraph.Graph) (groups []*logGroup) {
 			keys[n] = n.id() + " " + keys[n]
 		}
 		switch old := predecessor(previous, kindSource, n.id(), lineage.Connector{Kind: kind, Options: options}); {
-		case kind == viewsource.Name && !l.has(planversion.AlignedViews):
+		case kind == viewsource.Name && !l.file.SQL:
 		case old == nil, kind == viewsource.Name && source.SharedLogOf(old.Config) == "": // a snapshot replaces its position
 			added = append(added, n)
 		case source.SharedLogOf(old.Config) != "":

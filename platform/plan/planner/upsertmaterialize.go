@@ -6,9 +6,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
-	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -71,10 +69,7 @@ const keyPrefix = "key."
 func (l *logical) gather(n *node, from port) port {
 	key := n.chosen.Key
 	if len(key) == 0 { // a retraction contains the whole row, so the sink uses the key of its input
-		var known bool
-		if n.chosen.Key, known = l.orderedKey(from, 0); !known && !l.has(planversion.SinkKeys) {
-			n.chosen.Key = legacy.SinkKey(&from.node.Node)
-		}
+		n.chosen.Key, _ = l.orderedKey(from, 0)
 		return from
 	}
 	if slices.ContainsFunc(l.orderedKeys(from, native.Alternate), func(own native.Key) bool { return subset(own.Columns, key) }) {
@@ -109,7 +104,7 @@ func (l *logical) orderedKey(p port, allowed native.KeyOrigin) ([]string, bool) 
 // longer be retracted, or else a delete would restore an outdated row. They must not expire earlier: the two halves of
 // an update can arrive in either order, and the retraction would remove the new row if the two are equal.
 func (l *logical) lastRowConfig(from port) rank.Config {
-	c := rank.Config{First: 1, Last: 1, LastWins: true, ForwardsDeletes: l.has(planversion.SinkKeys)}
+	c := rank.Config{First: 1, Last: 1, LastWins: true, ForwardsDeletes: l.file.SQL}
 	if l.file.State.Expires {
 		c.TTLMs = from.stream().RetractionMs
 	}

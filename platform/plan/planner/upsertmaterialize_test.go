@@ -15,11 +15,11 @@ func TestChangesReachASinkByItsKey(t *testing.T) {
 	const counts = `  counts: {kind: aggregate, input: visits, key: [user], config: {emit: changelog, aggregates: [{fn: count, as: n}]}}
 `
 	for _, c := range []struct{ operators, out, kinds, partitioning string }{
-		{counts, "counts, key: user", "source source aggregate sink", ""},
-		{counts, "counts, key: [user, n]", "source source aggregate sink", ""},
-		{counts, "counts, key: n", "source source aggregate rank sink", ""},
-		{counts + `  more: {kind: project, input: counts, config: {columns: [{column: user, as: who}, n], where: [{column: n, op: ">", value: 1}]}}`, "more, key: who", "source source aggregate project sink", ""},
-		{counts + `  more: {kind: project, input: counts, config: {columns: [n]}}`, "more, key: n", "source source aggregate project rank sink", ""},
+		{counts, "counts, key: user", "group source source sink", ""},
+		{counts, "counts, key: [user, n]", "group source source sink", ""},
+		{counts, "counts, key: n", "group source source rank sink", ""},
+		{counts + `  more: {kind: project, input: counts, config: {columns: [{column: user, as: who}, n], where: [{column: n, op: ">", value: 1}]}}`, "more, key: who", "group calc source source sink", ""},
+		{counts + `  more: {kind: project, input: counts, config: {columns: [n]}}`, "more, key: n", "group calc source source rank sink", ""},
 		{`  made: {kind: join, inputs: [visits, orders], key: [user], config: {type: left, right_prefix: order_}}`, "made, key: user", "source source equijoin rank sink", ""},
 	} {
 		p, problems := plan(t, world(t, ""), visits, c.operators, c.out)

@@ -4,7 +4,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/physical"
-	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 // viewConfig returns the configuration of a view, and the columns by which it stores its rows, or nil for all columns.
@@ -15,7 +14,7 @@ func (l *logical) viewConfig(n *node) (config any, key []string) {
 		return n.written(), nil // planning the operator reports it
 	}
 	var allowed native.KeyOrigin
-	if l.has(planversion.SinkKeys) {
+	if l.file.SQL {
 		allowed = native.ThroughUDF
 	}
 	ordered, known := l.orderedKey(n.inputs[0], allowed)

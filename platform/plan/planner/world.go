@@ -19,15 +19,6 @@ type World interface {
 	HasSecret(name string) bool
 }
 
-// Renewal is a World in which a pipeline may run already. Renewed is false if the
-// same file was planned when native operators had no dead letters: it stays as
-// it is until the file changes. Other worlds count as such.
-type Renewal interface{ Renewed() bool }
-
-// Bounding is a World in which sources of live data bound how far event time runs ahead
-// of the clock. BoundsTime is false if the same file was planned when they did not.
-type Bounding interface{ BoundsTime() bool }
-
 // Module is a pushed module.
 type Module struct {
 	Name     string

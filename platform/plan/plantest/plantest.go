@@ -16,7 +16,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/plan/twophase"
@@ -78,23 +77,23 @@ func (c *Checker) Check(script *sqlfile.Script, p *planner.Plan) error {
 			id = final
 		}
 		if n := p.Physical.Node(id); n != nil && !p.Reused[id] {
-			c.compare(l, n, script.Once, planversion.Of(p.Graph))
+			c.compare(l, n, script.Once)
 		}
 	}
 	return errors.Join(append(c.errs, CheckLoader(p))...)
 }
 
 // compare checks the output of a node against the relation that it implements.
-func (c *Checker) compare(l lowered, n *physical.Node, batch bool, version planversion.Version) {
+func (c *Checker) compare(l lowered, n *physical.Node, batch bool) {
 	out := n.Output(0)
 	hasRank := func(matches func(*query.Rank) bool) bool {
 		return l.Contains(func(r *query.Relation) bool { op, ok := r.Op.(*query.Rank); return ok && matches(op) })
 	}
 	// Lowering avoids retractions with a hash join, and if it numbers all rows in the order of their time.
 	mayAppend := batch || hasRank(func(op *query.Rank) bool { return op.Number != "" && op.Last == 0 })
-	// Watermarks have no effect on rows that are emitted at the end of the input. For window top-N, see the feature.
+	// Watermarks have no effect on rows that are emitted at the end of the input.
 	atEnd := batch || hasRank(func(op *query.Rank) bool {
-		return op.AtEnd || op.Close != "" && !version.Has(planversion.WindowRankTimes)
+		return op.AtEnd
 	})
 	if out.Changelog != l.Changes && (out.Changelog || !mayAppend) {
 		c.failf("%s: changelog is %t, but %t for %s", n.Kind, out.Changelog, l.Changes, l.Op)

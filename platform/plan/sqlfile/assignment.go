@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -27,22 +26,18 @@ func (r *reader) assign(s *syntax.Insert, t *table, given query.Column, f query.
 		t.field(f.Name).Type = f.Type
 	}
 	to := f.Type.Or(from.Nullable)
-	if !r.options.version.Has(planversion.ExactTypes) && to.Kind == sqltype.Time && to.Precision > 0 {
-		to.Precision = 0
-		r.warnOnce(s, "in plan version 1, column "+f.Name+" is written without fractional seconds", "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
-	}
 	if rounds(from, to) {
 		t.rounded = append(t.rounded, f.Name)
 	}
 	cast := expr.Cast
-	if r.options.version.Has(planversion.ExactTypes) && to.Kind.Nested() || t.hasInferredPrecision(f.Name) {
+	if to.Kind.Nested() || t.hasInferredPrecision(f.Name) {
 		cast = expr.CastChecked
 	}
 	n, err := cast(expr.Column(given.ID, from), to, r.zone())
 	if err != nil {
 		return nil, refuse(s.Query, "", "column %s of table %s: %v", f.Name, t.Name, err)
 	}
-	n = expr.Coercion{Strict: r.options.strict, Corrected: r.options.version.Has(planversion.CorrectedValues)}.Correct(n)
+	n = expr.Coercion{Strict: r.options.strict}.Correct(n)
 	column := "column " + f.Name + " of table " + t.Name
 	r.warnAboutAssignment(s, column, from, to)
 	for a, b := range expr.NestedPairs(from, to) {
@@ -81,7 +76,7 @@ func withDimensionsOf(from, to sqltype.Type) sqltype.Type {
 }
 
 // warnAboutAssignment warns if a part of a column is converted in a way that would require a CAST at the top level, or if it is
-// a row whose fields are in another order. Released versions accept both.
+// a row whose fields are in another order.
 func (r *reader) warnAboutAssignment(s *syntax.Insert, column string, from, to sqltype.Type) {
 	if from.Kind != sqltype.Null && !storable(from, to) {
 		r.warnOnce(s, fmt.Sprintf("INSERT converts %s to %s inside %s, which can change the value", from.Plain(), to.Plain(), column), "add an explicit CAST")

@@ -33,14 +33,12 @@ CREATE TABLE v (vid INT, m INT, PRIMARY KEY (vid) NOT ENFORCED) WITH ('connector
 		"SELECT f(tag) FROM u, UNNEST(tags) AS t (tag)":          "id tag",
 		"SELECT f(s) FROM (SELECT s FROM a ORDER BY a2 LIMIT 3)": "a2 s",
 	} {
-		for _, version := range []string{"1", "2"} {
-			script, problems := sqlfile.Parse("test", "SET 'pipeline.plan-version' = '"+version+"';"+tables+sql, nil)
-			if len(problems) > 0 {
-				t.Fatal(sql, problems)
-			}
-			if got := strings.Join(queuedColumns(t, script.File), " "); got != want {
-				t.Errorf("version %s: %s queues the columns %q, want %q", version, sql, got, want)
-			}
+		script, problems := sqlfile.Parse("test", tables+sql, nil)
+		if len(problems) > 0 {
+			t.Fatal(sql, problems)
+		}
+		if got := strings.Join(queuedColumns(t, script.File), " "); got != want {
+			t.Errorf("%s queues the columns %q, want %q", sql, got, want)
 		}
 	}
 }

@@ -5,13 +5,12 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 )
 
 // batchOperators reports whether the plan can use the operators for bounded input.
 func (l *lowering) batchOperators() bool {
-	return l.once && !l.unbounded && l.version.Has(planversion.BatchOperators)
+	return l.once && !l.unbounded
 }
 
 // usesHashJoin reports whether a join is lowered to a hash join.

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestBatchOperatorsRequireBoundedInputAndPlanVersion2(t *testing.T) {
+func TestBatchOperatorsRequireBoundedInput(t *testing.T) {
 	const script = `SET 'execution.runtime-mode' = 'batch';
 CREATE TABLE a (id BIGINT) WITH ('connector' = 'datagen', 'number-of-rows' = '10');
 CREATE TABLE b (id BIGINT, v BIGINT) WITH ('connector' = 'datagen', 'number-of-rows' = '20');
@@ -14,7 +14,6 @@ SELECT a.id, SUM(b.v) AS total FROM a LEFT JOIN b ON a.id = b.id GROUP BY a.id`
 	for name, c := range map[string]struct{ sql, want string }{
 		"bounded":   {script, "hash_aggregate hash_join partial_aggregate"},
 		"unbounded": {strings.Replace(script, ", 'number-of-rows' = '20'", "", 1), "equijoin group"},
-		"version 1": {"SET 'pipeline.plan-version' = '1';\n" + script, "equijoin group"},
 	} {
 		var kinds []string
 		for _, op := range graphOf(t, c.sql, 1).Operators() {

@@ -81,22 +81,19 @@ func TestImplicitCastsKeepValues(t *testing.T) {
 }
 
 func TestInexactExpressionsCauseAWarning(t *testing.T) {
-	const script = `SET 'pipeline.plan-version' = '%d';
-		CREATE TABLE t (a DECIMAL(38, 18), b DECIMAL(38, 2), s STRING) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json'); SELECT %s FROM t`
-	for query, warnings := range map[string][2]int{
-		"a = b": {1, 0}, "ARRAY_CONTAINS(ARRAY['US'], s)": {1, 0}, "COALESCE(a, b)": {1, 1}, "a FROM t EXCEPT SELECT b": {1, 1},
-		"REGEXP(s, '(')": {1, 1}, "REGEXP(s, '(?=a)')": {}, "JSON_EXISTS(s, '$[?(@.id == 9007199254740993)]')": {1, 1},
-		"TO_TIMESTAMP_LTZ(s, 'dd/MMM/yyyy:HH:mm:ss Z')": {1, 1}, "TO_TIMESTAMP(s, 'yyyy-MM-dd HH:mmXXX')": {1, 1}, "TO_TIMESTAMP(s, 'yyyy-MM-dd''Z'' HH')": {},
-		"COALESCE(a, 0)": {}, "ARRAY_CONTAINS(ARRAY[s], 'US')": {},
+	const script = `CREATE TABLE t (a DECIMAL(38, 18), b DECIMAL(38, 2), s STRING) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json'); SELECT %s FROM t`
+	for query, want := range map[string]int{
+		"a = b": 0, "ARRAY_CONTAINS(ARRAY['US'], s)": 0, "COALESCE(a, b)": 1, "a FROM t EXCEPT SELECT b": 1,
+		"REGEXP(s, '(')": 1, "REGEXP(s, '(?=a)')": 0, "JSON_EXISTS(s, '$[?(@.id == 9007199254740993)]')": 0,
+		"TO_TIMESTAMP_LTZ(s, 'dd/MMM/yyyy:HH:mm:ss Z')": 1, "TO_TIMESTAMP(s, 'yyyy-MM-dd HH:mmXXX')": 1, "TO_TIMESTAMP(s, 'yyyy-MM-dd''Z'' HH')": 0,
+		"COALESCE(a, 0)": 0, "ARRAY_CONTAINS(ARRAY[s], 'US')": 0,
 	} {
-		for i, want := range warnings {
-			s, problems := sqlfile.Parse("test", fmt.Sprintf(script, i+1, query), nil)
-			if len(problems) > 0 {
-				t.Fatal(problems)
-			}
-			if len(s.File.Warnings) != want {
-				t.Errorf("%s, plan version %d: got the warnings %v, want %d", query, i+1, s.File.Warnings, want)
-			}
+		s, problems := sqlfile.Parse("test", fmt.Sprintf(script, query), nil)
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		if len(s.File.Warnings) != want {
+			t.Errorf("%s: got the warnings %v, want %d", query, s.File.Warnings, want)
 		}
 	}
 }

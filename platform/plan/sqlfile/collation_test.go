@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
@@ -18,7 +17,7 @@ CREATE TABLE by_id (PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'mysql-cd
 CREATE TABLE by_s (PRIMARY KEY (s) NOT ENFORCED) WITH ('connector' = 'mysql-cdc') LIKE t;
 CREATE MATERIALIZED VIEW v AS `
 
-func TestCollationsKeepKeysAndReleasedPlans(t *testing.T) {
+func TestCollationsKeepKeys(t *testing.T) {
 	const latest = "(SELECT * FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY s ORDER BY ts DESC) AS n FROM t) WHERE n = 1)"
 	for _, c := range []struct {
 		sql            string
@@ -47,21 +46,19 @@ func TestCollationsKeepKeysAndReleasedPlans(t *testing.T) {
 		{"SELECT b.id FROM t a JOIN t FOR SYSTEM_TIME AS OF a.pt b ON a.s = b.s", false, true},
 		{"WITH l AS " + latest + " SELECT b.id FROM t a JOIN l FOR SYSTEM_TIME AS OF a.ts b ON a.s = b.s", false, true},
 	} {
-		for _, version := range []planversion.Version{planversion.V2, planversion.V3} {
-			compile := func(tables string) (s *Script, operators, traits string) {
-				s, problems := ParseVersion("test", tables+c.sql, nil, version)
-				if len(problems) > 0 {
-					t.Fatalf("%s: %v", c.sql, problems)
-				}
-				encoded, _ := json.Marshal(s.File.Operators)
-				view := s.File.Operators[len(s.File.Operators)-1]
-				return s, string(encoded), fmt.Sprint(view.UniqueKey, s.Plans[0].Changes, strings.Contains(string(encoded), ":3600000"))
+		compile := func(tables string) (s *Script, operators, traits string) {
+			s, problems := Parse("test", tables+c.sql, nil)
+			if len(problems) > 0 {
+				t.Fatalf("%s: %v", c.sql, problems)
 			}
-			s, got, traits := compile(collatedTables)
-			_, bytewise, want := compile(strings.ReplaceAll(collatedTables, "database type", "other comment"))
-			if applies := version.Has(planversion.Collations); (got != bytewise) != (applies && c.changes) || traits != want || applies && (len(s.Notes) > 0) != c.warns {
-				t.Errorf("version %d: %s: changed %t, notes %q; got the key, mode and TTL %s, want %s", version, c.sql, got != bytewise, s.Notes, traits, want)
-			}
+			encoded, _ := json.Marshal(s.File.Operators)
+			view := s.File.Operators[len(s.File.Operators)-1]
+			return s, string(encoded), fmt.Sprint(view.UniqueKey, s.Plans[0].Changes, strings.Contains(string(encoded), ":3600000"))
+		}
+		s, got, traits := compile(collatedTables)
+		_, bytewise, want := compile(strings.ReplaceAll(collatedTables, "database type", "other comment"))
+		if (got != bytewise) != c.changes || traits != want || (len(s.Notes) > 0) != c.warns {
+			t.Errorf("%s: changed %t, notes %q; got the key, mode and TTL %s, want %s", c.sql, got != bytewise, s.Notes, traits, want)
 		}
 	}
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -75,13 +74,15 @@ func (t *table) connect(d *syntax.CreateTable) error {
 			continue
 		case slices.ContainsFunc(fixed, func(value string) bool { return strings.EqualFold(value, o.Value) }):
 			continue
+		case name == serverZoneOption && t.hasOption(timeZoneOption): // see applyServerZone
+			continue
 		case t.hasOption(name) && renamed[name] == "" && name != "scan.startup.mode":
 		case name == "lookup.cache" && strings.EqualFold(o.Value, "NONE"):
 			t.with[connector.CacheRows] = "0"
 			continue
-		case name == "sink.partition-commit.policy.kind" && o.Value == "success-file" && t.hasOption("success_after"):
-			if t.options["sink.partition-commit.delay"] == "" && t.options["success_after"] == "" && t.options["success_file_delay"] == "" {
-				t.with["success_after"] = defaultSuccessDelay
+		case name == "sink.partition-commit.policy.kind" && o.Value == "success-file" && t.hasOption("success_file_delay"):
+			if t.options["sink.partition-commit.delay"] == "" && t.options["success_file_delay"] == "" {
+				t.with["success_file_delay"] = defaultSuccessDelay
 			}
 			continue
 		case len(fixed) > 0:
@@ -117,19 +118,14 @@ func (t *table) connect(d *syntax.CreateTable) error {
 		case renamed[name] != "" || renamed[ofFormat] != "":
 			name = cmp.Or(renamed[name], renamed[ofFormat])
 		}
-		name = t.connector.StoredName(name)
 		t.with[name], written[name] = o.Value, o.Key
 	}
-	if t.isFile() && t.version.Has(planversion.TableDeclarations) && t.with["format"] == "" {
+	if t.isFile() && t.with["format"] == "" {
 		if implied := formats.OfFile(t.with["path"]); implied != "" {
 			t.with["format"] = implied
 		}
 	}
-	if t.isChangelogFile() && !t.version.Has(planversion.TableDeclarations) && len(t.Key) > 0 {
-		t.warn(d, "in plan version 1, the primary key of table "+t.Name+" is not applied to the changes in its files",
-			"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
-	}
-	if c.Name == datagen.Connector.Name && t.version.Has(planversion.TableDeclarations) {
+	if c.Name == datagen.Connector.Name {
 		t.limitGeneratedStrings()
 	}
 	if t.readsToEnd && c.Name != connectors.Topic && c.Source != nil && c.Source.Spec.Has("bounded") && t.with["bounded"] == "" {
@@ -160,23 +156,23 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 	with := maps.Clone(t.with)
 	t.setStrictFlags(spec, with)
 	t.guardInferredColumns(spec, with)
-	if spec.Has(connector.ConflictTimeout) && with[connector.ConflictTimeout] == "" && t.version.Has(planversion.PendingRows) {
+	if spec.Has(connector.ConflictTimeout) && with[connector.ConflictTimeout] == "" {
 		with[connector.ConflictTimeout] = "1h"
 	}
-	if f, _ := spec.Field("key"); f != nil && len(t.Key) > 0 && !t.ignoresKey && (!t.isFile() || t.isChangelogFile() && t.version.Has(planversion.TableDeclarations)) {
+	if f, _ := spec.Field("key"); f != nil && len(t.Key) > 0 && (!t.isFile() || t.isChangelogFile()) {
 		with["key"] = strings.Join(t.Key, ";")
 	}
-	if f, _ := spec.Field("any_text"); f == nil {
+	if f, _ := spec.Field("json_as_string"); f == nil {
 		delete(with, "ignore_bad_values") // only for sources
 	} else if with["format"] == "json" {
-		with["any_text"] = "true"
+		with["json_as_string"] = "true"
 	}
 	isURI := strings.HasPrefix(with["path"], "file:/")
-	if t.version.Has(planversion.TableDeclarations) && with["format"] == "csv" {
-		if _, hasLiteral := with["null"]; !hasLiteral && with["empty_text"] == "" && spec.Has("empty_text") {
-			with["empty_text"] = "true"
+	if with["format"] == "csv" {
+		if _, hasLiteral := with["null"]; !hasLiteral && with["empty_as_string"] == "" && spec.Has("empty_as_string") {
+			with["empty_as_string"] = "true"
 		}
-		if comma := formatoptions.DecimalComma; t.version.Has(planversion.CorrectedValues) && with["decimal"] == "," && spec.Has(comma) {
+		if comma := formatoptions.DecimalComma; with["decimal_separator"] == "," && spec.Has(comma) {
 			with[comma] = cmp.Or(with[comma], "true")
 		}
 		if isURI && with["header"] == "" && spec.Has("roll_bytes") { // Flink writes no header
@@ -193,11 +189,9 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 			with["metadata."+f.Name] = of
 		}
 	}
-	// In version 1, only files that may lack a header get the names, so that released job graphs are stable.
-	needsNames := !t.isFile() || t.version.Has(planversion.TableDeclarations) || with["header"] == "no" || with["header"] == "" && isURI
-	if names := t.recorded(); spec.Has("fields") && with["format"] == "csv" && needsNames && len(fields) < len(names)+len(t.metadata)+len(t.keyOnly()) {
+	if names := t.recorded(); spec.Has("fields") && with["format"] == "csv" && len(fields) < len(names)+len(t.metadata)+len(t.keyOnly()) {
 		with["fields"] = strings.Join(names, ";") // the query reads only some of them
-		if t.version.Has(planversion.TableDeclarations) && with["header"] == "" && spec.Has("field_types") {
+		if with["header"] == "" && spec.Has("field_types") {
 			with["field_types"] = t.csvFieldTypes()
 		}
 	}
@@ -293,7 +287,7 @@ func (t *table) about() error {
 				t.Bounded, t.Changes = traits.Bounded, traits.Mode != connector.Append
 				t.replaces, t.needs, t.Asked = traits.Key, traits.Needs, t.connector.Lookup != nil
 				for _, name := range t.folders { // otherwise, the source would skip their directories as hidden
-					if t.version.Has(planversion.CorrectedValues) && strings.IndexAny(name, "_.") == 0 {
+					if strings.IndexAny(name, "_.") == 0 {
 						t.needs = append(t.needs, name)
 					}
 				}
@@ -423,14 +417,4 @@ func (t *table) sinkTraits() (connector.SinkTraits, error) {
 		return connector.SinkTraits{}, err
 	}
 	return sink.About(v, columns)
-}
-
-// emptyTexts reports whether the plan replaces NULL strings by empty ones, which is how version 1 reads empty CSV fields
-// unless the table sets a null literal.
-func (t *table) emptyTexts() bool {
-	if t == nil || t.connector == nil || t.version.Has(planversion.TableDeclarations) {
-		return false
-	}
-	_, hasLiteral := t.with["null"]
-	return t.with["format"] == "csv" && !hasLiteral
 }

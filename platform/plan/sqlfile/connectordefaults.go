@@ -3,7 +3,6 @@ package sqlfile
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
@@ -17,11 +16,11 @@ const inferredFloatComment = "inferred type"
 // which leaves the decision to the planner, because only the planner has the previous revision.
 func (t *table) requestDefaults(spec connector.Spec, options map[string]any) {
 	request := func(flag string) {
-		if options[flag] == nil && spec.Has(flag) && t.version.Has(planversion.CorrectedValues) {
+		if options[flag] == nil && spec.Has(flag) {
 			options[flag] = nil
 		}
 	}
-	if options["empty_text"] != nil && t.with["empty_text"] == "" {
+	if options["empty_as_string"] != nil && t.with["empty_as_string"] == "" {
 		request(formatoptions.ExactStrings)
 	}
 	if t.definition != nil && slices.ContainsFunc(t.definition.Columns, func(c syntax.ColumnDefinition) bool { return c.Comment == inferredFloatComment || isSampled(c) }) {

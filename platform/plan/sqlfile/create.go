@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -65,11 +64,7 @@ func (r *reader) createAs(s *syntax.CreateTable) *syntax.Error {
 			into.Columns = append(into.Columns, c.Name)
 		}
 	}
-	if !r.options.version.Has(planversion.TableDeclarations) {
-		made.Columns = append(made.Columns, added...)
-	} else { // as in Flink, the columns that the query lacks come first
-		made.Columns = append(added, made.Columns...)
-	}
+	made.Columns = append(added, made.Columns...) // as in Flink, the columns that the query lacks come first
 	if err := r.create(&made); err != nil {
 		return err
 	}

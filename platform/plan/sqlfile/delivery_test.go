@@ -2,17 +2,14 @@ package sqlfile_test
 
 import (
 	"encoding/json"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
-func TestAtLeastOnceUpsertsAreDeferredOrCauseAWarning(t *testing.T) {
+func TestAtLeastOnceUpsertsAreDeferred(t *testing.T) {
 	const (
 		tables = `CREATE TABLE s (k INT, v BIGINT) WITH ('connector' = 'datagen');
 			CREATE TABLE o (k INT, v BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH (
@@ -20,14 +17,12 @@ func TestAtLeastOnceUpsertsAreDeferredOrCauseAWarning(t *testing.T) {
 		sums = "INSERT INTO o SELECT k, SUM(v) FROM s GROUP BY k;"
 	)
 	for _, c := range []struct {
-		statements       string
-		deferred, warned bool
+		statements string
+		deferred   bool
 	}{
-		{sums, true, false},
-		{"INSERT INTO o SELECT k, v FROM s;", false, false},
-		{"SET 'execution.checkpointing.interval' = '1 min';" + sums, true, false},
-		{"SET 'pipeline.plan-version' = '2'; SET 'execution.checkpointing.interval' = '1 min';" + sums, false, true},
-		{"SET 'pipeline.plan-version' = '1';" + sums, false, true},
+		{sums, true},
+		{"INSERT INTO o SELECT k, v FROM s;", false},
+		{"SET 'execution.checkpointing.interval' = '1 min';" + sums, true},
 	} {
 		script, problems := sqlfile.Parse("test", tables+c.statements, nil)
 		if len(problems) > 0 {
@@ -42,9 +37,8 @@ func TestAtLeastOnceUpsertsAreDeferredOrCauseAWarning(t *testing.T) {
 			var config sink.Config
 			deferred = deferred || o.Kind == sink.Kind && json.Unmarshal(o.Config, &config) == nil && config.Deferred
 		}
-		warned := slices.ContainsFunc(plan.Warnings, func(p pipelinespec.Problem) bool { return strings.Contains(p.Message, "outdated rows") })
-		if deferred != c.deferred || warned != c.warned {
-			t.Errorf("%s: deferred %t and warned %t, want %t and %t", c.statements, deferred, warned, c.deferred, c.warned)
+		if deferred != c.deferred {
+			t.Errorf("%s: deferred %t, want %t", c.statements, deferred, c.deferred)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package sqlfile
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -26,7 +25,7 @@ type columnCopy struct {
 // textColumns returns the columns to infer as STRING. Columns of the previous script keep their SQL types, because a change
 // would invalidate state.
 func (in *inference) textColumns(statements []syntax.Statement, previous string) map[tableColumn]bool {
-	if v, ok := parsePlanVersion(lastSetting(statements, planVersionOption)); len(in.catalogs) == 0 || ok && v < planversion.V3 {
+	if len(in.catalogs) == 0 {
 		return nil
 	}
 	var copies []columnCopy

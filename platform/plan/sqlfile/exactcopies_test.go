@@ -43,7 +43,6 @@ func TestOnlyCopiedColumnsAreInferredAsText(t *testing.T) {
 		{"INSERT INTO p.b SELECT id, n + 1, d FROM p.a", 0},
 		{"INSERT INTO p.b SELECT id, id, d FROM p.a", 2},
 		{"INSERT INTO p.b SELECT * FROM p.a WHERE n > 1", 0},
-		{"SET 'pipeline.plan-version' = '2';" + plain, 0},
 	} {
 		if inferred := inferCopy(t, c.sql, "", "n", "d"); strings.Count(inferred, " STRING") != c.want {
 			t.Errorf("want %d STRING columns: %s", c.want, inferred)

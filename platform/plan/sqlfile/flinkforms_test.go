@@ -39,23 +39,6 @@ func TestTimeZoneAsAnOffset(t *testing.T) {
 	}
 }
 
-func TestRenamedOptionsAreStoredUnderTheirReleasedNames(t *testing.T) {
-	parse := func(settle, emptyText string) string {
-		s, problems := Parse("p", fmt.Sprintf(`CREATE TABLE a (s STRING)
-			WITH ('connector' = 'file', 'path' = 'in/', 'format' = 'csv', 'watch' = '1 s', '%s' = '5 s', '%s' = 'false');
-			CREATE TABLE b (s STRING) WITH ('connector' = 'blackhole');
-			INSERT INTO b SELECT s FROM a`, settle, emptyText), nil)
-		if len(problems) > 0 {
-			t.Fatal(problems)
-		}
-		return string(s.File.Sources[0].Options)
-	}
-	released, renamed := parse("settle", "empty_text"), parse("min_file_age", "empty_as_string")
-	if released != renamed || !strings.Contains(renamed, `"settle":"5s"`) || !strings.Contains(renamed, `"empty_text":false`) {
-		t.Errorf("the new names are stored as %v, and the released names as %v", renamed, released)
-	}
-}
-
 func TestFlinkSettingsAndOptionsReachThePipeline(t *testing.T) {
 	s, problems := Parse("p", `SET 'execution.checkpointing.timeout' = '10 min'; SET 'table.dml-sync' = 'true';
 		CREATE TABLE a (n INT NULL, r ROW<x INT 'a description'>, tags ARRAY<STRING>, m INT)
@@ -110,7 +93,6 @@ func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
 		{"SET 'table.exec.sink.type-length-enforcer' = 'IGNORE'", "", "name p"},
 		{"SET 'table.exec.sink.type-length-enforcer' = 'TRIM_PAD'", "", "is not supported"},
 		{"", "'connector' = 'datagen'", `"fields.k.length":5`},
-		{"SET 'pipeline.plan-version' = '1'", "'connector' = 'datagen'", "source  sink"},
 		{"", kafka + "'properties.fetch.min.bytes' = '1'", "warning 'properties.fetch.min.bytes' has no effect"},
 		{"", kafka + "'properties.interceptor.classes' = 'x'", "unknown option"},
 		{"", kafka + "'value.csv.field-delimiter' = ';'", `"delimiter":";"`},

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -246,7 +245,7 @@ func (t *table) warnOfDefaultStart() {
 // declareOptionalColumns makes a sink create its table as it is declared, whether or not the current query can return NULL.
 func (t *table) declareOptionalColumns() {
 	const option = "optional_columns"
-	if _, set := t.with[option]; set || !t.version.Has(planversion.TableDeclarations) || !t.hasOption(option) {
+	if _, set := t.with[option]; set || !t.hasOption(option) {
 		return
 	}
 	var names []string

@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -25,11 +24,10 @@ func (l *lowering) aggregateCalls(list []query.Call, r *query.Relation, in, out 
 	}
 	for _, c := range list {
 		argument := r.Op.Inputs()[0].Find(c.Column)
-		precise := argument != nil && l.version.Has(planversion.ExactTypes) && aggfunc.RequiresPrecise(c.Fn, argument.Type)
+		precise := argument != nil && aggfunc.RequiresPrecise(c.Fn, argument.Type)
 		all = append(all, aggfunc.Call{
 			Fn: c.Fn, Column: named(c.Column), Filter: named(c.Filter), Distinct: c.Distinct, Separator: c.Separator, Fractions: c.Fractions,
 			Type: r.Find(c.ID).Type, As: out.names[c.ID], Precise: precise,
-			Corrected: c.Fn == "PERCENTILE" && l.version.Has(planversion.CorrectedValues) && argument.Type.Contains(sqltype.Kind.Approximate),
 		})
 	}
 	return all
@@ -62,7 +60,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 		c.TTLMs, c.Emit, c.Delay, c.Immediate = 0, op.Emit, op.Delay, op.Immediate && !op.Emit.Updates()
 	}
 	out.from = l.aggregation(c, op.In, in, in.all(keys), width)
-	if op.Emit.Updates() && l.version.Has(planversion.SinkKeys) {
+	if op.Emit.Updates() {
 		operators := l.file.Operators
 		operators[slices.IndexFunc(operators, func(o pipelinespec.Operator) bool { return o.Name.Value == out.from })].AlternateKeys = l.windowKeys(op, in)
 	}
@@ -73,9 +71,6 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 // a result from the latest row, so a retraction could otherwise differ from the row that it retracts.
 func (l *lowering) withPositiveZeros(r *query.Relation, keys []string) *place {
 	in := l.relation(r)
-	if !l.version.Has(planversion.PositiveZeroKeys) {
-		return in
-	}
 	out, changed := &place{names: map[string]string{}}, false
 	var c calc.Config
 	for _, column := range r.Columns {

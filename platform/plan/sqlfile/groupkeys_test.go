@@ -14,10 +14,8 @@ func TestNestedKeysThatPrintAlikeFormSeparateGroups(t *testing.T) {
 	if err := os.WriteFile(path, []byte(rows), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for version, want := range map[int]string{2: "1", 3: "2"} {
-		ddl := fmt.Sprintf("SET 'pipeline.plan-version' = '%d'; CREATE TABLE t (ts TIMESTAMP(3), a STRING, b STRING) WITH ('connector' = 'filesystem', 'path' = '%s', 'format' = 'json');", version, path)
-		requireRows(t, ddl+"SELECT COUNT(DISTINCT ARRAY[ts]), COUNT(DISTINCT MAP[ROW(a, b), 1]), COUNT(DISTINCT ts) FROM t", []string{want + ", " + want + ", 2"})
-	}
+	ddl := fmt.Sprintf("CREATE TABLE t (ts TIMESTAMP(3), a STRING, b STRING) WITH ('connector' = 'filesystem', 'path' = '%s', 'format' = 'json');", path)
+	requireRows(t, ddl+"SELECT COUNT(DISTINCT ARRAY[ts]), COUNT(DISTINCT MAP[ROW(a, b), 1]), COUNT(DISTINCT ts) FROM t", []string{"2, 2, 2"})
 }
 
 func TestHundredsOfComputedKeys(t *testing.T) {

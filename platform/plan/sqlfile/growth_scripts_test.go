@@ -131,10 +131,10 @@ func relationDimensions() []dimension {
 	}
 }
 
-func (d dimension) script(version, n int) string {
+func (d dimension) script(n int) string {
 	mode := "streaming"
 	if strings.Contains(d.sql(1), "OVER") {
 		mode = "batch"
 	}
-	return fmt.Sprintf("SET 'pipeline.plan-version' = '%d'; SET 'execution.runtime-mode' = '%s';\n%s%s", version, mode, growthTable, d.sql(n))
+	return fmt.Sprintf("SET 'execution.runtime-mode' = '%s';\n%s%s", mode, growthTable, d.sql(n))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"regexp"
 	"runtime"
 	"slices"
@@ -13,14 +12,13 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-var hundredfold = flag.Bool("hundredfold", false, "also grow each dimension of a script a hundredfold, and in every plan version")
+var hundredfold = flag.Bool("hundredfold", false, "also grow each dimension of a script a hundredfold")
 
 const (
 	// maxGrowth is how much more work ten times the script can take. A quadratic algorithm takes 100 times as much.
@@ -63,11 +61,10 @@ func measurePlanning(t *testing.T, sql string) (cost planningCost) {
 	return planningCost{meter.Steps(), int64(after.TotalAlloc - before.TotalAlloc), problems, cost.outOfMemory}
 }
 
-// requireBounded checks a script that is ten times as large as the one with the cost small. Only the latest plan version must be
-// linear, because the rules of the others are frozen. They can also stop at the memory budget.
-func requireBounded(t *testing.T, d dimension, version planversion.Version, n int, small planningCost) planningCost {
+// requireBounded checks a script that is ten times as large as the one with the cost small.
+func requireBounded(t *testing.T, d dimension, n int, small planningCost) planningCost {
 	t.Helper()
-	large := measurePlanning(t, d.script(int(version), n))
+	large := measurePlanning(t, d.script(n))
 	t.Logf("size %d: %d steps, %d KiB (%.1f and %.1f times as much) %.150v", n, large.steps, large.bytes>>10,
 		float64(large.steps)/float64(small.steps), float64(large.bytes)/float64(small.bytes), large.problems)
 	if len(large.problems) == 0 {
@@ -75,18 +72,15 @@ func requireBounded(t *testing.T, d dimension, version planversion.Version, n in
 		if quadratic[d.name] {
 			growth = 100
 		}
-		if version == planversion.Latest && (large.steps > growth*small.steps || large.bytes > growth*small.bytes) {
+		if large.steps > growth*small.steps || large.bytes > growth*small.bytes {
 			t.Errorf("planning size %d takes more than %d times the work of size %d", n, growth, n/10)
 		}
-		return large
-	}
-	if large.outOfMemory && version != planversion.Latest {
 		return large
 	}
 	if p := large.problems[0]; !namesLimit.MatchString(p.Message) || p.Hint == "" {
 		t.Errorf("size %d is rejected without a limit and a hint: %.300v", n, p)
 	}
-	if version == planversion.Latest && large.bytes > maxRefusalBytes {
+	if large.bytes > maxRefusalBytes {
 		t.Errorf("size %d is rejected only after %d MiB were allocated", n, large.bytes>>20)
 	}
 	return large
@@ -94,42 +88,30 @@ func requireBounded(t *testing.T, d dimension, version planversion.Version, n in
 
 // This test must not run in parallel with others, because it measures the allocations of the process.
 func TestPlanningGrowsLinearlyOrIsRejectedAtALimit(t *testing.T) {
-	versions := []planversion.Version{planversion.Latest}
-	if *hundredfold {
-		versions = append(versions, planversion.V2, planversion.V1)
-	}
-	for _, version := range versions {
-		for _, d := range slices.Concat(expressionDimensions(), relationDimensions()) {
-			t.Run(fmt.Sprintf("version %d/%s", version, d.name), func(t *testing.T) {
-				cost := measurePlanning(t, d.script(int(version), d.size))
-				if len(cost.problems) > 0 && version == planversion.Latest {
-					t.Fatalf("size %d is rejected: %v", d.size, cost.problems)
-				}
-				if len(cost.problems) > 0 && !cost.outOfMemory && !namesLimit.MatchString(cost.problems[0].Message) {
-					t.Skipf("this plan version does not support the script: %v", cost.problems)
-				}
-				if cost = requireBounded(t, d, version, 10*d.size, cost); *hundredfold && len(cost.problems) == 0 {
-					requireBounded(t, d, version, 100*d.size, cost)
-				}
-			})
-		}
+	for _, d := range slices.Concat(expressionDimensions(), relationDimensions()) {
+		t.Run(d.name, func(t *testing.T) {
+			cost := measurePlanning(t, d.script(d.size))
+			if len(cost.problems) > 0 {
+				t.Fatalf("size %d is rejected: %v", d.size, cost.problems)
+			}
+			if cost = requireBounded(t, d, 10*d.size, cost); *hundredfold && len(cost.problems) == 0 {
+				requireBounded(t, d, 100*d.size, cost)
+			}
+		})
 	}
 }
 
 func TestLimitsOfPlanning(t *testing.T) {
-	const version2 = "SET 'pipeline.plan-version' = '2'; "
 	for want, sql := range map[string]string{
 		"an expression exceeds the limit of 10000 operations": "SELECT " + series(10_002, "a", "+") + " FROM t",
 		"bytes, but the limit is 262144":                      "SELECT a" + series(5000, " IS NULL", "") + " FROM t",
 		"limit of 100000 consecutive operators":               "SELECT " + series(100_001, "a", "+") + " FROM t",
-		"limit of 2000000 operations":                         version2 + "SELECT " + nest(8, recode, "a") + " FROM t",
 		"limit of 4000000 tokens":                             "SELECT " + nest(30, "($ BETWEEN b AND b)", "a") + " FROM t",
 		"limit of 100000000 steps":                            "SELECT REGEXP(REPEAT('a', 60000), REPEAT('[ab]{1000}', 30) || 'c') FROM t",
 		"limit of 100000 values":                              "SELECT a IN (" + series(100_002, "#", ",") + ") FROM t",
 		"values that are not constants":                       "SELECT a IN (" + series(10_003, "b + #", ",") + ") FROM t",
 		"limit of 512 joins":                                  "SELECT 1 FROM " + series(1002, "t x#", ", "),
 		"the rows of VALUES take":                             "VALUES " + series(3000, "(#, 'x')", ", "),
-		"limit of 10000 subqueries":                           version2 + "SELECT " + nest(8, recode, "(SELECT 1)") + " FROM t",
 		"limit of 256 stages":                                 series(300, "SELECT a FROM t", " UNION ALL "),
 		"limit of 10000 columns":                              nest(30, "SELECT *, * FROM ($)", "TABLE t"),
 		"limit of 10000000 relational operations":             "SELECT " + series(30, "a IN (SELECT # + b FROM t)", ", ") + " FROM t",
@@ -147,14 +129,14 @@ func TestTooManyColumnsInValuesAreRejected(t *testing.T) {
 	}
 }
 
-// Earlier releases planned these scripts, because their large parts do not reach the job graph.
+// The large parts of these scripts do not reach the job graph.
 func TestLimitsDoNotApplyToWhatTheOptimizerRemoves(t *testing.T) {
 	for name, sql := range map[string]string{
 		"an unused column": "SELECT COUNT(*) FROM (SELECT " + nest(4, recode, "a") + " FROM t)",
 		"constants":        "SELECT " + series(20_000, "1", "+") + " FROM t",
 		"an unused view":   "CREATE VIEW v AS " + series(300, "SELECT a FROM t", " UNION ALL ") + "; SELECT a FROM t",
 	} {
-		if cost := measurePlanning(t, "SET 'pipeline.plan-version' = '2';"+growthTable+sql); len(cost.problems) > 0 {
+		if cost := measurePlanning(t, growthTable+sql); len(cost.problems) > 0 {
 			t.Errorf("%s: %v", name, cost.problems)
 		}
 	}

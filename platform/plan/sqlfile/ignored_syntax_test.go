@@ -49,21 +49,18 @@ func TestUnsupportedSyntaxIsRejected(t *testing.T) {
 	}
 }
 
-func TestLenientSyntaxOfTheEarlierRelease(t *testing.T) {
+func TestLenientSyntax(t *testing.T) {
 	const from = " FROM (SELECT NULLIF(n, 3) AS k, TIMESTAMP '2026-01-01 00:00:01' AS ts FROM (VALUES (1), (2), (3)) AS v (n)) AS t"
-	const version1, second = "SET 'pipeline.plan-version' = '1';", "INTERVAL '1' SECOND"
+	const second = "INTERVAL '1' SECOND"
 	const hop = "WITH w AS (SELECT *" + from + ") SELECT COUNT(*) FROM TABLE(HOP(TABLE w, DESCRIPTOR(ts), step => " + second + ", size => 2 * " + second + "))"
-	for _, version := range []string{"", version1} {
-		for sql, want := range map[string]string{
-			"SELECT SUM(k) RESPECT NULLS, MAX(ABS(k RESPECT NULLS) RESPECT NULLS)" + from: "3, 2",
-			"SELECT COUNT(t.*)" + from: "3",
-			hop:                        "6",
-			"CREATE TABLE a (k INT); CREATE TABLE b LIKE a (INCLUDING COMMENTS); SELECT 1": "1",
-		} {
-			t.Run(version+sql, func(t *testing.T) { requireRows(t, version+inBatchMode+sql, []string{want}) })
-		}
+	for sql, want := range map[string]string{
+		"SELECT SUM(k) RESPECT NULLS, MAX(ABS(k RESPECT NULLS) RESPECT NULLS)" + from: "3, 2",
+		"SELECT COUNT(t.*)" + from: "3",
+		hop:                        "6",
+		"CREATE TABLE a (k INT); CREATE TABLE b LIKE a (INCLUDING COMMENTS); SELECT 1": "1",
+	} {
+		t.Run(sql, func(t *testing.T) { requireRows(t, inBatchMode+sql, []string{want}) })
 	}
-	requireRows(t, version1+inBatchMode+"SELECT LAG(DISTINCT k) OVER (ORDER BY k)"+from, []string{"null", "null", "1"})
 }
 
 func TestValuesThatAreEasilyLost(t *testing.T) {
@@ -81,7 +78,6 @@ func TestValuesThatAreEasilyLost(t *testing.T) {
 		"SELECT TIME '10:20:30.5' > TIME '10:20:30' AS a, CAST(TIME '10:20:30.5' AS TIME) = TIME '10:20:30' AS b": "true, true",
 		"SELECT CAST(t AS STRING) AS v FROM (VALUES (TIME '10:20:30.5') UNION VALUES (TIME '10:20:30')) AS x (t)": `"10:20:30.0"|"10:20:30.5"`,
 		"SELECT CAST(TIME '10:20:30.5' + INTERVAL '0.25' SECOND AS STRING) LIKE '10:20:30.7%' AS v":               "true",
-		"SET 'pipeline.plan-version' = '1';\nSELECT CAST(TIME '10:20:30.5' AS STRING) AS v":                       `"10:20:30"`,
 
 		// Row 1 is NaN, and row 2 is a negative zero.
 		reals + "SELECT a.id, b.id AS partner FROM r AS a LEFT JOIN r AS b ON a.x = b.x":                                      "1, null|2, 2|2, 3|3, 2|3, 3",

@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
-	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -22,8 +20,6 @@ func (r *reader) createIndex(s *syntax.CreateIndex) *syntax.Error {
 		return nil
 	case exists:
 		return refuse(s.Name, "choose a different name", "index %s already exists", s.Name.Text)
-	case !r.options.version.Has(planversion.ViewIndexes):
-		return refuse(s, query.ReplanHint, "CREATE INDEX requires plan version 3")
 	}
 	x := pipelinespec.Index{Name: pipelinespec.Text{Value: s.Name.Text, Pos: r.pos(s.Name.Span)}, View: on.Text}
 	for _, c := range s.Columns {

@@ -158,19 +158,6 @@ func TestIntervalJoinSpellings(t *testing.T) {
 	}
 }
 
-func TestPlanVersion1CannotOrderUnmatchedRowsByTheMissingTime(t *testing.T) {
-	ddl, events := timedTables(t)
-	got, err := run(t, "SET 'pipeline.plan-version' = '1';"+ddl+`SELECT a.id, COUNT(*) OVER (ORDER BY b.ts) AS n
-		FROM a LEFT JOIN b ON a.k = b.k AND b.ts BETWEEN a.ts AND a.ts + INTERVAL '1' SECOND`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	matched, all := len(modelJoin("inner", events[0], events[1], 0, 1)), len(modelJoin("left", events[0], events[1], 0, 1))
-	if len(got.rows) != matched || len(got.dead) != all-matched || matched == all {
-		t.Errorf("got %d rows and %d dead letters, want %d and %d", len(got.rows), len(got.dead), matched, all-matched)
-	}
-}
-
 func TestSemiAndAntiIntervalJoinsAreExactThroughKills(t *testing.T) {
 	const bids = `CREATE TABLE bid (auction BIGINT, bidder BIGINT, dateTime TIMESTAMP(3), WATERMARK FOR dateTime AS dateTime - INTERVAL '1' HOUR)
 		WITH ('connector' = 'file', 'path' = '%s/', 'format' = 'json');
@@ -186,7 +173,7 @@ func TestSemiAndAntiIntervalJoinsAreExactThroughKills(t *testing.T) {
 	for _, test := range []string{"EXISTS", "NOT EXISTS"} {
 		sql := fmt.Sprintf(bids, folder, test)
 		requireWatermarkBounds(t, sql)
-		regular, err := runInto(t, "SET 'pipeline.plan-version' = '1';\n"+sql, &result{counts: map[string]int{}})
+		regular, err := runInto(t, strings.Replace(sql, ", WATERMARK FOR dateTime AS dateTime - INTERVAL '1' HOUR", "", 1), &result{counts: map[string]int{}})
 		if err != nil {
 			t.Fatal(err)
 		}

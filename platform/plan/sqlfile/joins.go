@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -45,20 +44,18 @@ func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 	}
 	if w := op.Within; w != nil {
 		near := equijoin.IntervalConfig{Join: op.Kind, RightKey: c.RightKey, Times: [2]string{left.names[w.Times[0]], right.names[w.Times[1]]}, From: w.From, To: w.To, Delay: w.Delay, Condition: c.Condition}
-		if l.version.Has(planversion.Optimizer) {
-			near.NullsMatch, near.AwaitsIdle = op.NullsMatch, op.JoinsSubqueryResults()
-		}
+		near.NullsMatch, near.AwaitsIdle = op.NullsMatch, op.JoinsSubqueryResults()
 		out.from = l.add(equijoin.IntervalKind, near, []string{left.from, right.from}, left.all(keys[0]), width)
 		return out
 	}
 	if op.Close[0] != "" {
 		c.Closes = [2]string{left.names[op.Close[0]], right.names[op.Close[1]]}
 	} else {
-		c.DistinctPartners = l.version.Has(planversion.Optimizer) && (op.Kind == equijoin.Semi || op.Kind == equijoin.Anti)
-		c.TTLMs = [2]int64{l.stateTTL(joinTTLHint(op, 0, l.version), op.Left), l.stateTTL(joinTTLHint(op, 1, l.version), op.Right)}
-		c.JoinsTable = l.version.Has(planversion.TableBoundedState) && c.TTLMs != [2]int64{} &&
+		c.DistinctPartners = op.Kind == equijoin.Semi || op.Kind == equijoin.Anti
+		c.TTLMs = [2]int64{l.stateTTL(joinTTLHint(op, 0), op.Left), l.stateTTL(joinTTLHint(op, 1), op.Right)}
+		c.JoinsTable = c.TTLMs != [2]int64{} &&
 			(c.TTLMs[0] == 0 && op.Left.Changes || c.TTLMs[1] == 0 && op.Right.Changes)
-		c.StampsRows = l.version.Has(planversion.TTLRenewal) && op.Kind != equijoin.Inner && c.TTLMs != [2]int64{}
+		c.StampsRows = op.Kind != equijoin.Inner && c.TTLMs != [2]int64{}
 	}
 	out.from = l.add(equijoin.Kind, c, []string{left.from, right.from}, left.all(keys[0]), width)
 	return out

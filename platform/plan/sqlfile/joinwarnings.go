@@ -29,10 +29,6 @@ func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 			}
 		}
 	}
-	if v, ok := plan.Op.(*query.Versions); ok && v.ExtraKeys {
-		r.warnOnce(at, "in plan version 1, the temporal join with "+tableNames(v.Right)+" can match outdated versions, because ON contains an equality condition on a column outside the primary key",
-			"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
-	}
 	r.warnAboutExpiringGroups(plan, at)
 	r.warnAboutExpiryNearTemporalFilters(plan, at)
 	r.warnAboutKeylessChangelog(plan, at)

@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
@@ -21,13 +20,7 @@ type Request struct {
 	Name, SQL string
 	Topics    Topics
 	// Once makes batch mode the default, as in ParseOnce.
-	Once bool
-	// Appending makes Iceberg sinks append even if their tables have a primary key.
-	Appending bool
-	// SparseViews are the views of global aggregates that have no row while their input is empty, as in plan version 2.
-	SparseViews []string
-	// Version applies unless the script sets one. Zero selects the default.
-	Version  planversion.Version
+	Once     bool
 	Observer Observer
 }
 
@@ -41,7 +34,7 @@ type Observer struct {
 // Compile is like Parse, but reports its work to a meter. It returns an error if the meter's context is done or its memory is
 // exhausted. A script that exceeds a fixed limit has a problem instead.
 func Compile(meter *budget.Meter, r Request) (*Script, []pipelinespec.Problem, error) {
-	return parseMetered(meter, r.Name, r.SQL, r.Topics, options{once: r.Once, asks: r.Once, version: r.Version, appending: r.Appending, sparseViews: r.SparseViews, observer: r.Observer})
+	return parseMetered(meter, r.Name, r.SQL, r.Topics, options{once: r.Once, asks: r.Once, observer: r.Observer})
 }
 
 func parseMetered(meter *budget.Meter, name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem, error) {

@@ -4,15 +4,11 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// noteLines assigns a statement's line to the operators and sources that have none yet. Plans of version 1 record no lines.
+// noteLines assigns a statement's line to the operators and sources that have none yet.
 func (r *reader) noteLines(statement syntax.Node) {
-	if !r.options.version.Has(planversion.Labels) {
-		return
-	}
 	f, line := r.script.File, r.pos(statement.At()).Line
 	for i := range f.Operators {
 		f.Operators[i].Line = cmp.Or(f.Operators[i].Line, line)

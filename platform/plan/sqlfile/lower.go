@@ -20,7 +20,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/rules"
@@ -33,7 +32,6 @@ import (
 // unique. An unrelated edit to the script therefore changes neither a name nor the state that is stored under it.
 type lowering struct {
 	file      *pipelinespec.Pipeline
-	version   planversion.Version
 	zone      string
 	once      bool
 	longLists bool // see maxConfigBytes
@@ -177,10 +175,10 @@ func (l *lowering) add(kind string, config any, inputs []string, key []string, p
 
 func text(s string) pipelinespec.Text { return pipelinespec.Text{Value: s} }
 
-// relation lowers a plan. A shared relation is lowered once, except in plan version 1, where each reader of VALUES has its own source.
+// relation lowers a plan. A shared relation is lowered once.
 func (l *lowering) relation(r *query.Relation) *place {
 	l.meter.Step(1 + len(r.Columns))
-	if l.lowered[r] == nil || !l.version.Has(planversion.SharedCalls) {
+	if l.lowered[r] == nil {
 		l.lowered[r] = l.operation(l.merged(r))
 	}
 	p := *l.lowered[r]
@@ -203,7 +201,7 @@ func (l *lowering) operation(r *query.Relation) *place {
 	case *query.Scan:
 		return l.scan(r, op)
 	case *query.Values:
-		if l.leaves[op] == nil || !l.version.Has(planversion.SharedCalls) {
+		if l.leaves[op] == nil {
 			l.leaves[op] = l.values(r, op)
 		}
 		return l.leaves[op]
@@ -284,16 +282,8 @@ func (l *lowering) scan(r *query.Relation, op *query.Scan) *place {
 	for _, col := range r.Columns {
 		p.names[col.ID] = col.Name
 		value := expr.Column(col.Name, col.Type)
-		if t.emptyTexts() && col.Type.Kind.Text() && col.Type.Nullable {
-			if n, err := expr.Call("COALESCE", "", value, expr.Text("")); err == nil {
-				value, computes = expr.As(n, col.Type), true
-			}
-		}
-		if col.Type.Kind == sqltype.Variant {
-			value, computes = expr.NormalizedVariant(value), true
-		}
 		// Without a key, a retraction finds its row by comparing bytes.
-		if sorted := expr.SortEntries(value); sorted != value && t.Changes && len(t.replaces) == 0 && l.version.Has(planversion.ExactTypes) {
+		if sorted := expr.SortEntries(value); sorted != value && t.Changes && len(t.replaces) == 0 {
 			value, computes = sorted, true
 		}
 		c.Columns = append(c.Columns, calc.Column{Name: col.Name, Value: value})

@@ -150,7 +150,7 @@ func (m mirrorPlan) routeOptions() *syntax.Error {
 		case !toSource && !toSink:
 			var names []string
 			for _, f := range slices.Concat(m.source.Spec().Fields, m.sink.Spec().Fields) {
-				names = append(names, cmp.Or(f.Renamed, f.Name))
+				names = append(names, f.Name)
 			}
 			return refuse(o, nearest.Suggest(o.Key, names), "unknown option '%s'", o.Key)
 		}

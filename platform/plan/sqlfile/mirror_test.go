@@ -54,7 +54,7 @@ func TestMirrorOptionsChangeInPlace(t *testing.T) {
 	if want := []string{"src-public-to-dst-public", "sink.dst-public-from-src-public"}; !slices.Equal(ids, want) || !slices.Equal(next, want) {
 		t.Fatalf("got the IDs %v and %v", ids, next)
 	}
-	for i, want := range []string{"map[destination:" + before[1].Location() + " exclude:ab include:a.* on_data_lost:resync types:native]", "map[exclusive:true marks:done]"} {
+	for i, want := range []string{"map[destination:" + before[1].Location() + " exclude:ab include:a.* on_data_lost:resync types:native]", "map[checkpoint_table:done exclusive:true]"} {
 		if got := fmt.Sprint(after[i].Settings().With(connector.RoleTuning)); got != want || before[i].Location() != after[i].Location() {
 			t.Errorf("got %s, want %s at the same location", got, want)
 		}

@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -65,7 +64,7 @@ var modelOptions = withAccessOptions(map[string]modelOption{
 		v = strings.ToLower(v)
 		return map[string]string{"type": v}, v == "text" || v == "json_object"
 	}),
-	"allow-truncation": {task: predict.Completion, expected: "'true', or 'false' from plan version 3 on", set: func(c *predict.Config, v string) bool {
+	"allow-truncation": {task: predict.Completion, expected: "'true' or 'false'", set: func(c *predict.Config, v string) bool {
 		c.RejectTruncated = c.RejectTruncated && strings.EqualFold(v, "false")
 		return c.RejectTruncated || strings.EqualFold(v, "true")
 	}},
@@ -147,7 +146,7 @@ func (r *reader) createModel(s *syntax.CreateModel) *syntax.Error {
 	}
 	c := predict.Config{Model: name, Task: task, Parameters: map[string]json.RawMessage{}, Endpoint: endpoint.Config{TimeoutMs: modelTimeout.Milliseconds()}}
 	if task == predict.Completion {
-		c.SystemPrompt, c.RejectTruncated = defaultSystemPrompt, r.options.version.Has(planversion.ModelLimits)
+		c.SystemPrompt, c.RejectTruncated = defaultSystemPrompt, true
 	}
 	if err := applyModelOptions(&c, modelOptions, s.Options); err != nil {
 		return err

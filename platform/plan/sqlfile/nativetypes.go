@@ -6,7 +6,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/collation"
@@ -58,9 +57,6 @@ func (r *reader) warnAboutNativeTypes(plan *query.Relation, at syntax.Node) {
 			effect, hint := comparisonDifference(plan, c, native)
 			if effect == "" {
 				continue
-			}
-			if !r.options.version.Has(planversion.Collations) && collationOf(native).Sort != "" {
-				hint += ", or " + query.ReplanHint
 			}
 			name, _ := cutLabels(native)
 			message := fmt.Sprintf("column %s has the type %s in its database, but is compared as a STRING, so %s", column, name, effect)

@@ -1,8 +1,6 @@
 package sqlfile
 
 import (
-	"slices"
-
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/rules"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -13,7 +11,7 @@ import (
 
 // optimizer returns the optimizer for the current settings.
 func (r *reader) optimizer() *rules.Optimizer {
-	o := &rules.Optimizer{Version: r.options.version, Batch: r.options.once, Zone: r.zone(), ByClock: r.ByClock, Meter: r.meter}
+	o := &rules.Optimizer{Batch: r.options.once, Zone: r.zone(), ByClock: r.ByClock, Meter: r.meter}
 	o.AfterRule = r.options.observer.AfterRule
 	o.Awaits = func(n *expr.Node) bool { return awaitingCall(r.functions, n) != nil }
 	// Only local runs look at files. A server must authorize file access, and the job graph of a pipeline must not
@@ -36,7 +34,7 @@ func (r *reader) optimizedPlans() []*query.Relation {
 			}
 			r.current = o.at.At()
 			optimizer := r.optimizer()
-			optimizer.Materialized = o.view != "" && !slices.Contains(r.options.sparseViews, o.view)
+			optimizer.Materialized = o.view != ""
 			plans[i] = optimizer.Optimize(o.rows)
 		}
 	}

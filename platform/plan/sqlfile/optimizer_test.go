@@ -129,7 +129,6 @@ func TestJoinWarnings(t *testing.T) {
 		"SET 'table.exec.state.ttl' = '1 h'; SELECT s FROM a JOIN b ON a1 = b1":        "",
 		"SET 'execution.runtime-mode' = 'batch'; SELECT s FROM a, b":                   "cross join",
 		"SET 'execution.runtime-mode' = 'batch'; SELECT s FROM a, b WHERE a1 = b1":     "",
-		"SET 'pipeline.plan-version' = '1'; SELECT s FROM a, b WHERE a1 = b1":          "cross join, stores every row",
 		"SELECT s FROM a WHERE a1 > (SELECT MAX(b1) FROM b)":                           "",
 		"SELECT s FROM a WHERE a1 NOT IN (SELECT MAX(b2) FROM b GROUP BY b1)":          "",
 		"SELECT s FROM a JOIN (SELECT b1, MAX(b2) AS m FROM b GROUP BY b1) ON a1 = b1": "",

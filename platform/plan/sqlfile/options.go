@@ -9,8 +9,6 @@ import (
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
-	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
@@ -19,7 +17,6 @@ import (
 type options struct {
 	observer Observer
 
-	version     planversion.Version
 	zone        string
 	once        bool
 	asks        bool  // an ad hoc query, which stores nothing
@@ -39,8 +36,6 @@ type options struct {
 	earlyFire   bool
 	idle        time.Duration // the idle timeout of tables that do not set their own
 
-	appending   bool     // the primary key of an Iceberg table causes upserts only with the option upsertOption
-	sparseViews []string // see Request
 }
 
 // apply copies the options that a pipeline has fields for.
@@ -48,7 +43,7 @@ func (o *options) apply(f *pipelinespec.Pipeline) {
 	if o.name != "" {
 		f.Name = text(o.name)
 	}
-	f.PlanVersion = o.version.Stored()
+	f.SQL = true
 	f.Follow(o.parallelism)
 	f.Checkpoint = o.checkpoint
 	f.State.Backend = text(o.backend)
@@ -58,7 +53,6 @@ func (o *options) apply(f *pipelinespec.Pipeline) {
 
 // settings are the options of SET, with Flink's names where those exist.
 var settings = map[string]func(o *options, value string) (hint string){
-	planVersionOption: checkPlanVersion,
 	zoneOption: func(o *options, v string) string {
 		v = zoneName(v)
 		if _, err := timezone.Load(v); err != nil || v == "" {
@@ -94,11 +88,7 @@ var settings = map[string]func(o *options, value string) (hint string){
 		return wrongSpan(ok)
 	},
 	strictOption: func(o *options, v string) string { // Weir's own
-		hint := setFlag(&o.strict, v)
-		if o.strict && !o.version.Has(planversion.StrictMode) {
-			return "strict mode requires plan version 3; " + query.ReplanHint
-		}
-		return hint
+		return setFlag(&o.strict, v)
 	},
 	"table.exec.emit.allow-lateness": func(o *options, v string) string {
 		d, ok := span(v)
@@ -175,9 +165,7 @@ var settings = map[string]func(o *options, value string) (hint string){
 	"pipeline.backfill": func(o *options, v string) string { // Weir's own
 		var backfill bool
 		hint := setFlag(&backfill, v)
-		if o.noBackfill = !backfill; !backfill && !o.version.Has(planversion.AddedColumns) {
-			return "this setting requires plan version 3; " + query.ReplanHint
-		}
+		o.noBackfill = !backfill
 		return hint
 	},
 	"pipeline.sleep": func(o *options, v string) string { // Weir's own

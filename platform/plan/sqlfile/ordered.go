@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/tierank"
 	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 )
 
@@ -31,7 +30,7 @@ func (l *lowering) rank(r *query.Relation, op *query.Rank) *place {
 	c := rank.Config{First: op.First, Last: op.Last, LastWins: op.LastWins, AtEnd: op.AtEnd}
 	if op.Close != "" {
 		c.Closes = in.names[op.Close]
-	} else if !op.AtEnd && !exemptFromTTL(op, l.version) {
+	} else if !op.AtEnd && !op.Lasting {
 		c.TTLMs = l.stateTTL(0, op.In)
 	}
 	c.Order = l.orders(op.Order, in)
@@ -67,7 +66,7 @@ func (l *lowering) sorted(r *query.Relation, op *query.Rank, in *place) *place {
 // byTime reports whether rows are numbered in order of arrival, so that no number changes.
 func (l *lowering) byTime(op *query.Rank) bool {
 	return op.Number != "" && op.First <= 1 && op.Last == 0 && !op.AtEnd && op.Close == "" && !op.In.Changes &&
-		len(op.Order) == 1 && !op.Order[0].Descending && op.In.OrderedByWatermark(op.Order[0].Column, l.version)
+		len(op.Order) == 1 && !op.Order[0].Descending && op.In.OrderedByWatermark(op.Order[0].Column)
 }
 
 func (l *lowering) orders(list []query.Sort, in *place) []ordering.By {
@@ -97,7 +96,7 @@ func (l *lowering) over(r *query.Relation, op *query.Over) *place {
 		c.Closes = in.names[op.Close]
 	}
 	if op.Live {
-		c.Live, c.TTLMs, c.Changes = true, l.stateTTL(0, op.In), l.version.Has(planversion.TimeSemantics) && op.In.Changes
+		c.Live, c.TTLMs, c.Changes = true, l.stateTTL(0, op.In), op.In.Changes
 	}
 	for _, p := range op.Places {
 		call := over.Call{Fn: p.Fn, Column: in.names[p.Column], Offset: p.Offset, Type: r.Find(p.ID).Type, As: out.names[p.ID]}

@@ -7,11 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
@@ -49,11 +47,11 @@ func (c *aCase) plannedModes(t *testing.T) (modes []string) {
 }
 
 // planTrees returns the optimized plans of a case in each mode in which they differ.
-func (c *aCase) planTrees(t *testing.T, title string, version planversion.Version) (trees string) {
+func (c *aCase) planTrees(t *testing.T, title string) (trees string) {
 	t.Helper()
 	previous := ""
 	for _, mode := range c.plannedModes(t) {
-		script, problems := sqlfile.ParseVersion("test", c.script(t, mode, 1), nil, version)
+		script, problems := sqlfile.Parse("test", c.script(t, mode, 1), nil)
 		if len(problems) > 0 {
 			continue // TestCases reports whether that is an error
 		}
@@ -69,17 +67,12 @@ func (c *aCase) planTrees(t *testing.T, title string, version planversion.Versio
 	return trees
 }
 
-// The plans of version 2 are in testdata/plans, one file per directory of cases. They are released, so a change discards
-// the state of running queries. version3.txt contains the plans that differ in version 3.
+// The plans are in testdata/plans, one file per directory of cases. A change can cost the next edit of a pipeline its state.
 func TestGoldenPlans(t *testing.T) {
 	plans := map[string]string{}
 	for _, c := range allCases(t) {
 		topic, name, _ := strings.Cut(c.name, "/")
-		released := c.planTrees(t, name, planversion.V2)
-		plans[topic] += released
-		if latest := c.planTrees(t, name, planversion.V3); latest != released {
-			plans["version3"] += strings.ReplaceAll(latest, "# "+name+" (", "# "+c.name+" (")
-		}
+		plans[topic] += c.planTrees(t, name)
 	}
 	maps.DeleteFunc(plans, func(_, trees string) bool { return trees == "" })
 	for topic, got := range plans {
@@ -96,23 +89,6 @@ func TestGoldenPlans(t *testing.T) {
 		for plan := range strings.SplitSeq("\n"+got, "\n# ") {
 			if !strings.Contains(string(want)+"# ", "# "+strings.TrimSuffix(plan, "\n")+"\n# ") && plan != "" {
 				t.Errorf("%s does not contain this plan; if it is intended, run the test with -update:\n# %s", path, plan)
-			}
-		}
-	}
-}
-
-// Pipelines of plan version 1 keep their rules. The comparison with the released program checks their job graphs, and
-// this test checks a sample of their results.
-func TestCasesWithPlanVersion1(t *testing.T) {
-	for _, c := range allCases(t) {
-		topic, _, _ := strings.Cut(c.name, "/")
-		if !slices.Contains([]string{"joins", "subqueries", "random"}, topic) || c.keys["slip"] != "" || c.drawn()%3 != 0 {
-			continue
-		}
-		c.sql = "SET 'pipeline.plan-version' = '1';\n" + c.sql
-		for _, mode := range c.plannedModes(t) {
-			if why := check(t, &c, mode, 1); why != "" {
-				t.Errorf("%s, %s: %s", c.name, mode, why)
 			}
 		}
 	}

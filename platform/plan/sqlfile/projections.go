@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -41,7 +40,7 @@ func (t *table) isolatesColumns() bool {
 		return false
 	}
 	projects := t.connector == nil || t.connector.Source.Capabilities.Projects
-	return projects && (len(t.replaces) == 0 || t.isolated) && t.version.Has(planversion.IsolatedColumns)
+	return projects && (len(t.replaces) == 0 || t.isolated)
 }
 
 // projections returns the columns that the source would decode for each scan alone, unless those are all of its columns.
@@ -73,7 +72,7 @@ func (l *lowering) scanInput(r *query.Relation, op *query.Scan) *source {
 		return s
 	}
 	if !t.isolatesColumns() || s.versioned && t.Changes {
-		l.problem(refuse(t.at(), "it requires plan version 3 and a connector that decodes a format, and is not supported for the versioned table of a temporal join",
+		l.problem(refuse(t.at(), "it requires a connector that decodes a format, and is not supported for the versioned table of a temporal join",
 			"table %s cannot use option '%s'", t.Name, isolateOption))
 	}
 	if !t.Changes || len(t.replaces) == 0 {

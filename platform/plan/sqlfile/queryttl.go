@@ -1,7 +1,6 @@
 package sqlfile
 
 import (
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -20,8 +19,6 @@ func (r *reader) viewTTL(s *syntax.CreateView) (ttl int64, _ *syntax.Error) {
 			return 0, refuse(o, "remove the duplicate option", "the TTL of view %s is specified more than once", last(s.Name))
 		case !valid:
 			return 0, refuse(o, wrongSpan(valid), "invalid value '%s' for %s", o.Value, o.Key)
-		case !r.options.version.Has(planversion.QueryTTL):
-			return 0, refuse(o, query.ReplanHint, "a TTL per view requires plan version 3")
 		case d == 0:
 			ttl = query.NoTTL
 		default:

@@ -3,11 +3,11 @@ package sqlfile
 import (
 	"cmp"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// The time zone, the runtime mode and strict mode apply to a whole pipeline. Before plan version 3, so does the state TTL.
+// The time zone, the runtime mode and strict mode apply to a whole pipeline.
 
 const (
 	zoneOption   = "table.local-time-zone"
@@ -37,24 +37,44 @@ func (r *reader) checkScriptSettings(statements []syntax.Statement) {
 	}
 	r.batchScript = current.once && (first == nil || first.once)
 	r.options.strict = current.strict // also for the computed columns of earlier tables
-	r.ttlPerQuery = ttlDiffers && r.options.version.Has(planversion.QueryTTL)
-	if !ttlDiffers || r.ttlPerQuery { // a TTL after the last query applies to all
-		delete(changes, ttlOption)
-	}
-	for _, key := range []string{zoneOption, modeOption, ttlOption, strictOption} {
-		hint := "set it once, before the first query, or use a separate pipeline"
-		if key == ttlOption {
-			hint += "; the STATE_TTL hint sets the TTL of one join or aggregation"
-		}
-		message := key + " cannot change after the first query, because it applies to the whole script"
-		switch set := changes[key]; {
-		case set == nil:
-		case !r.options.version.Has(planversion.ScriptSettings):
-			r.warnOnce(set, message, hint)
-		default:
-			r.problem(refuse(set, hint, "%s", message))
+	r.ttlPerQuery = ttlDiffers
+	for _, key := range []string{zoneOption, modeOption, strictOption} {
+		if set := changes[key]; set != nil {
+			r.problem(refuse(set, "set it once, before the first query, or use a separate pipeline", "%s cannot change after the first query, because it applies to the whole script", key))
 		}
 	}
+}
+
+// PipelineName returns the name that a script sets, without compiling the script.
+func PipelineName(sql string) string {
+	statements, _ := syntax.Parse(sql) // errors are reported when the script is compiled
+	return pipelineName(lastSetting(statements, "pipeline.name"))
+}
+
+// Settings returns a pipeline with the settings of a script, but without its queries. It ignores invalid statements.
+func Settings(sql string) *pipelinespec.Pipeline {
+	statements, _ := syntax.Parse(sql)
+	var o options
+	for _, s := range statements {
+		if set, ok := s.(*syntax.Set); ok {
+			if apply := settings[cmp.Or(renamedSettings[set.Option.Key], set.Option.Key)]; apply != nil {
+				apply(&o, set.Option.Value)
+			}
+		}
+	}
+	f := &pipelinespec.Pipeline{}
+	o.apply(f)
+	return f
+}
+
+// lastSetting returns the value of the last SET statement for an option, or an empty string.
+func lastSetting(statements []syntax.Statement, key string) (value string) {
+	for _, s := range statements {
+		if set, ok := s.(*syntax.Set); ok && set.Option.Key == key {
+			value = set.Option.Value
+		}
+	}
+	return value
 }
 
 func (o *options) timeZone() string { return cmp.Or(o.zone, "UTC") }

@@ -4,7 +4,6 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -12,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
-const timeZoneOption = "time_zone"
+const timeZoneOption, serverZoneOption = "time_zone", "server-time-zone"
 
 // applyServerZone passes the time zone that a MySQL table names in Flink's way to its connector.
 func (t *table) applyServerZone() error {
@@ -22,7 +21,7 @@ func (t *table) applyServerZone() error {
 	for _, o := range t.definition.Options {
 		zone := ""
 		switch o.Key {
-		case "server-time-zone", "server_time_zone":
+		case serverZoneOption:
 			zone = o.Value
 		case "url":
 			if at, err := url.Parse(strings.TrimPrefix(o.Value, "jdbc:")); err == nil && isDatabase(at.Scheme) {
@@ -33,10 +32,6 @@ func (t *table) applyServerZone() error {
 		ignored := "the server time zone " + zone + " is ignored: a MySQL TIMESTAMP column that is declared as TIMESTAMP is read and written in UTC"
 		switch _, err := timezone.Load(zone); {
 		case zone == "" || !t.isMySQL():
-		case !t.version.Has(planversion.ServerTimeZone):
-			if !timezone.IsUTC(zone) {
-				t.warn(o, ignored, query.ReplanHint)
-			}
 		case timezone.IsUTC(zone):
 			t.namesUTC = true
 		case err == nil:

@@ -32,9 +32,6 @@ func TestNestedOperandsAreStoredOnce(t *testing.T) {
 			}
 		})
 	}
-	if usesTemplate(t, "SET 'pipeline.plan-version' = '2'; SELECT "+large+" BETWEEN 1 AND 2"+from) {
-		t.Error("a plan of version 2 has a template")
-	}
 }
 
 func TestASubqueryAsTheOperandOfCaseRunsOnce(t *testing.T) {

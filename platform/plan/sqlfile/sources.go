@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -32,8 +31,8 @@ func (t *table) source(read *source, once bool) (pipelinespec.Source, error) {
 		s.Topic = text(t.options["topic"])
 		s.Format = text(t.options["format"])
 		if t.definition == nil { // a field with values of several types is inferred as a string
-			options := map[string]any{"any_text": true}
-			if t.sampled && read.exact {
+			options := map[string]any{"json_as_string": true}
+			if read.exact {
 				options[formatoptions.ExactNumbers] = nil // see requestDefaults
 			}
 			s.Options = raw(options)
@@ -134,12 +133,8 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 			return refuse(t.at(), "remove the column", "%v", err)
 		}
 		made.Name.Value = sourceName(t.Name)
-		if s.versioned && t.Changes && t.version.Has(planversion.TimeSemantics) && !slices.ContainsFunc(t.Key, func(name string) bool { return t.field(name).Value != nil }) {
+		if s.versioned && t.Changes && !slices.ContainsFunc(t.Key, func(name string) bool { return t.field(name).Value != nil }) {
 			made.VersionKey = t.Key
-		}
-		if s.versioned && !t.version.Has(planversion.TimeSemantics) && t.connector != nil && (t.isChangelogFile() || t.with["format"] == "changelog-json") {
-			r.warnOnce(t.at(), "in plan version 1, a temporal join can mishandle updates of table "+t.Name+", especially updates that change its key",
-				"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
 		}
 		if !r.options.asks && t.isolatesColumns() && made.VersionKey == nil {
 			made.Projections = s.projections(t)

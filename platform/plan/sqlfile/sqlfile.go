@@ -110,7 +110,6 @@ func (r *reader) compile() {
 	} else {
 		r.checkQualifiers()
 	}
-	r.options.choosePlanVersion(statements, r.topics)
 	r.checkScriptSettings(statements)
 	r.foresee(statements)
 	for _, s := range statements {
@@ -280,14 +279,14 @@ func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { retur
 
 func (r *reader) binder() *query.Binder {
 	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, BoundViews: r.boundViews, Options: query.Options{
-		Zone: r.options.zone, Once: r.options.once, Span: span, Strict: r.options.strict, PlanVersion: r.options.version,
+		Zone: r.options.zone, Once: r.options.once, Span: span, Strict: r.options.strict,
 		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutValue: r.warnWithNote, Emit: r.options.windowEmit(), Sharing: r.sharing, Meter: r.meter,
 	}}
 }
 
 // scalarBinder returns a binder for expressions outside queries.
 func (r *reader) scalarBinder(scope scalar.Scope) *scalar.Binder {
-	return &scalar.Binder{Scope: scope, Zone: r.zone(), Strict: r.options.strict, PlanVersion: r.options.version, Warn: r.warnWithNote, Meter: r.meter}
+	return &scalar.Binder{Scope: scope, Zone: r.zone(), Strict: r.options.strict, Warn: r.warnWithNote, Meter: r.meter}
 }
 
 func (r *reader) show(s *syntax.Show) *syntax.Error {
@@ -339,7 +338,7 @@ func (r *reader) finish() {
 		return
 	}
 	r.script.Once = r.options.once
-	l := &lowering{file: r.script.File, version: r.options.version, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, leaves: map[query.Op]*place{}, problem: r.problem, pos: r.pos, functions: r.functions}
+	l := &lowering{file: r.script.File, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, leaves: map[query.Op]*place{}, problem: r.problem, pos: r.pos, functions: r.functions}
 	l.meter, l.merger, l.lowered = r.meter, rules.CalcMerger{}, map[*query.Relation]*place{}
 	l.observe, l.hasViews = r.options.observer.Lowered, len(r.script.Views) > 0
 	l.written, l.variants = map[int]*writtenCall{}, map[string][][]int{}

@@ -225,48 +225,6 @@ func TestTimeConditionsThatDoNotBoundAJoinCauseAWarning(t *testing.T) {
 	}
 }
 
-func TestATTLThatCanLeaveWrongResultsCausesAWarning(t *testing.T) {
-	const ddl = `SET 'pipeline.plan-version' = '2'; SET 'table.exec.state.ttl' = '1 h';
-CREATE TABLE events (id INT, k INT) WITH ('connector' = 'topic', 'topic' = 'e');
-CREATE TABLE users (id INT, k INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'u');`
-	for sql, warns := range map[string]bool{
-		"SELECT /*+ STATE_TTL('z' = '0') */ COUNT(*) AS n FROM (SELECT a.k FROM users a JOIN users b ON a.id = b.k) z": true,
-		"SELECT COUNT(*) AS n FROM users":                                                                 true,
-		"SELECT k, COUNT(*) AS n FROM users WHERE id > 0 GROUP BY k":                                      true,
-		"SELECT /*+ STATE_TTL('users' = '0') */ COUNT(*) AS n FROM users":                                 false,
-		"SELECT /*+ STATE_TTL('users' = '0') */ k, COUNT(*) AS n FROM users GROUP BY k":                   false,
-		"SELECT k, COUNT(*) AS n FROM events WHERE id > UNIX_TIMESTAMP() GROUP BY k":                      false,
-		"SELECT /*+ STATE_TTL('events' = '1 h') */ COUNT(*) AS n FROM events WHERE id > UNIX_TIMESTAMP()": true,
-		"SELECT k FROM events GROUP BY k HAVING MAX(id) < UNIX_TIMESTAMP()":                               true,
-		"SELECT a.id FROM events a JOIN events b ON a.k = b.id WHERE a.id > UNIX_TIMESTAMP()":             true,
-		"SELECT COUNT(*) AS n FROM events a JOIN users b ON a.k = b.id WHERE a.id > UNIX_TIMESTAMP()":     false,
-		"SELECT k, COUNT(*) AS n FROM events GROUP BY k":                                                  false,
-	} {
-		script, problems := sqlfile.Parse("test", ddl+"CREATE MATERIALIZED VIEW v AS "+sql, nil)
-		if len(problems) > 0 {
-			t.Fatal(sql, problems)
-		}
-		if got := fmt.Sprint(script.File.Warnings); strings.Contains(got, "has a state TTL") != warns {
-			t.Errorf("%s: warnings %s", sql, got)
-		}
-	}
-}
-
-func TestAClockColumnInAKeyedSinkWarnsAboutTheTTLOnlyInVersion2(t *testing.T) {
-	for version, warns := range map[string]bool{"2": true, "3": false} {
-		script, problems := sqlfile.Parse("test", "SET 'pipeline.plan-version' = '"+version+`'; SET 'table.exec.state.ttl' = '1 h';
-CREATE TABLE events (id INT, due BIGINT) WITH ('connector' = 'topic', 'topic' = 'e');
-CREATE TABLE flags (id INT, pending BOOLEAN, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'f');
-INSERT INTO flags SELECT id, due > UNIX_TIMESTAMP() FROM events`, nil)
-		if len(problems) > 0 {
-			t.Fatal(problems)
-		}
-		if got := fmt.Sprint(script.File.Warnings); strings.Contains(got, "has a state TTL") != warns {
-			t.Errorf("version %s: warnings %s", version, got)
-		}
-	}
-}
-
 func TestAnOffsetOfARowNumberStillLimitsATopN(t *testing.T) {
 	ddl, _ := timedTables(t)
 	for _, condition := range []string{"n - 1 = 0", "CAST(n AS INT) = 1", "3 > CAST(n AS INT)", "n + 2 < 5", "10 + n - 1 BETWEEN 11 AND 12"} {

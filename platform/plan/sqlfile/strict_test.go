@@ -47,8 +47,7 @@ func TestStrictMode(t *testing.T) {
 	}
 	requireOutcomes(t, strictValues, outcomes, "batch")
 	requireOutcomes(t, "", map[string]string{
-		"SELECT SIGN(2147483647 + 1), TO_DATE('x')":                      "-1, null",
-		"SET 'pipeline.plan-version' = '2';" + strictValues + "SELECT 1": "!requires plan version 3",
-		"SELECT 1; SET 'pipeline.strict' = 'true'":                       "!cannot change",
+		"SELECT SIGN(2147483647 + 1), TO_DATE('x')": "-1, null",
+		"SELECT 1; SET 'pipeline.strict' = 'true'":  "!cannot change",
 	})
 }

@@ -1,13 +1,9 @@
 package sqlfile_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/weirstream/weir/platform/plan/planversion"
-	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
 // The expected rows follow from the SQL standard.
@@ -118,28 +114,6 @@ func TestGuardedScalarSubqueryFailsOnlyWhereItIsUsed(t *testing.T) {
 	slices.Sort(got.rows)
 	if !slices.Equal(got.rows, []string{"1, null", "2, 3"}) || len(got.dead) != 1 || !strings.Contains(got.dead[0], "a scalar subquery returned 2 rows") {
 		t.Errorf("rows %q and dead letters %q, want a dead letter for k = 3 only", got.rows, got.dead)
-	}
-}
-
-func TestPlanVersion1WarnsOfTheResultsThatItKeeps(t *testing.T) {
-	ddl, _ := timedTables(t)
-	for _, sql := range []string{
-		"SELECT n FROM a, LATERAL (SELECT COUNT(*) AS n FROM b WHERE b.k = a.k) AS l",
-		"SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.k = a.k LIMIT 1)",
-		"SELECT 1 FROM a GROUP BY ()",
-		"SELECT LAG(k, 1, 0) OVER (ORDER BY ts) FROM a",
-		"SELECT id FROM a WHERE id IN (SELECT COUNT(*) FROM b WHERE b.k = a.k GROUP BY GROUPING SETS ((b.k), (b.id)))",
-		"SELECT a.id FROM a JOIN b ON a.k IS NOT DISTINCT FROM b.k AND b.ts BETWEEN a.ts AND a.ts + INTERVAL '5' SECOND",
-	} {
-		for _, version := range []planversion.Version{planversion.V1, planversion.V2} {
-			script, problems := sqlfile.ParseVersion("test", ddl+sql, nil, version)
-			if len(problems) > 0 {
-				t.Fatal(sql, problems)
-			}
-			if warnings := fmt.Sprint(script.File.Warnings); strings.Contains(warnings, "in plan version 1") != (version == planversion.V1) {
-				t.Errorf("%s, plan version %d: warnings %s", sql, version, warnings)
-			}
-		}
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -40,14 +39,11 @@ type table struct {
 	replaces  []string             // the upsert key, or nil
 	needs     []string             // the columns that its connector requires
 
-	ignoresKey bool // its connector is not given the primary key; see options.appending
-	sampled    bool // an undeclared topic whose integers must fit its inferred columns exactly
 	namesUTC   bool // its server time zone is explicitly UTC
 	readsToEnd bool // an ad hoc batch query reads it, so a stream is bounded by default
 
-	version planversion.Version
-	strict  bool
-	warn    func(at syntax.Node, message, hint string)
+	strict bool
+	warn   func(at syntax.Node, message, hint string)
 
 	sinkParallelism int // 0 selects the pipeline's
 	// sinkDefinition is set for a table of a catalog, and catalogSink once INSERT INTO has used it.
@@ -80,7 +76,6 @@ func (r *reader) Table(name string) (*query.Table, error) {
 		}
 		if err == nil && !found {
 			t.options = map[string]string{"connector": "topic", "topic": name}
-			t.sampled = r.options.version.Has(planversion.CorrectedValues)
 			if t.Columns, found, err = r.topics.Columns(name); !found {
 				return nil, err
 			}
@@ -223,7 +218,7 @@ func (r *reader) bind(t *table) error {
 				return err
 			}
 			f.Type = typ
-			if native, ok := strings.CutPrefix(c.Comment, nativeTypeComment); ok && r.options.version.Has(planversion.Collations) {
+			if native, ok := strings.CutPrefix(c.Comment, nativeTypeComment); ok {
 				f.Collation = collationOf(native)
 			}
 			scope[f.Name] = expr.Column(f.Name, typ)
@@ -274,10 +269,7 @@ func (r *reader) bind(t *table) error {
 	for _, o := range d.Options {
 		t.options[o.Key] = o.Value
 	}
-	t.bound, t.version, t.strict, t.warn = true, r.options.version, r.options.strict, r.warnOnce
-	if t.ignoresKey = r.options.appending && connectors.SinkCapabilities(t.options["connector"]).IgnoredKeys && len(t.Key) > 0 && t.options[upsertOption] == ""; t.ignoresKey {
-		t.warn(d, "this pipeline keeps appending to table "+t.Name+", although the table has a primary key", "to replace rows by key, set '"+upsertOption+"' = 'true'")
-	}
+	t.bound, t.strict, t.warn = true, r.options.strict, r.warnOnce
 	_, adHoc := r.topics.(StateCatalog)
 	t.readsToEnd = adHoc && r.batchScript
 	if err := t.connect(d); err != nil {
@@ -317,9 +309,7 @@ func (r *reader) watermark(t *table, b *scalar.Binder, scope tableScope, w *synt
 	if mark.Type.Kind != at.Type.Kind {
 		return refuse(w.Value, "", "the watermark expression has type %s, but column %s has type %s", mark.Type.Plain(), w.Column.Text, at.Type.Plain())
 	}
-	if r.options.version.Has(planversion.TimeSemantics) {
-		mark = withMinimumDelay(mark, at)
-	}
+	mark = WithMinimumDelay(mark, at)
 	t.Time, t.time, t.Watermark = w.Column.Text, at, mark
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -61,7 +60,7 @@ func (r *reader) declaredQuery(q *syntax.Query, inner bool) (*query.Relation, *s
 type clockObstacle struct{ reason, hint string }
 
 func (r *reader) maintainsResults() bool {
-	return !r.options.once && r.options.version.Has(planversion.TemporalFilters)
+	return !r.options.once
 }
 
 func (r *reader) bindMaintained(q *syntax.Query) (*query.Relation, *clockObstacle, *syntax.Error) {
@@ -95,9 +94,6 @@ func (r *reader) freezesCondition(b *query.Binder, rows *query.Relation) bool {
 
 // bindWithMarks binds a query with query.Options.MarksSubqueries. It returns nil unless that maintains all conditions.
 func (r *reader) bindWithMarks(q *syntax.Query, inner bool) *query.Relation {
-	if !r.options.version.Has(planversion.ClockColumns) {
-		return nil
-	}
 	b := r.binder()
 	b.Options.Inner, b.Options.Maintained, b.Options.MarksSubqueries = inner, true, true
 	rows, err := b.Query(q)
@@ -113,11 +109,9 @@ func (r *reader) withoutReplacedRows(at syntax.Node, t *table, rows *query.Relat
 	if len(key) == 0 || len(key) < len(t.Key) {
 		return rows
 	}
-	if r.options.version.Has(planversion.ExpiryOrder) {
-		rows = query.LatestUnexpired(rows, query.IDs(key))
-	}
+	rows = query.LatestUnexpired(rows, query.IDs(key))
 	rows, ok := query.LatestBeforeMarks(rows, query.IDs(key))
-	if r.options.version.Has(planversion.ClockColumns) && query.HasTemporalFilter(rows) {
+	if query.HasTemporalFilter(rows) {
 		rows = query.RejectBeforeLatest(rows)
 	}
 	if !ok {
@@ -141,7 +135,7 @@ func (l *lowering) temporalFilter(r *query.Relation, op *query.TemporalFilter) *
 	marks := r.Columns[len(r.Columns)-len(op.Marks):]
 	out := in.with(marks)
 	c := temporalfilter.Config{Condition: in.rename(op.Condition)}
-	c.OutlastsInput = op.In.Bounded && (l.unbounded || l.hasViews) && l.version.Has(planversion.ClockColumns) && !slices.Contains(l.awaitedFilters, op)
+	c.OutlastsInput = op.In.Bounded && (l.unbounded || l.hasViews) && !slices.Contains(l.awaitedFilters, op)
 	for i, condition := range op.Marks {
 		c.Marks = append(c.Marks, temporalfilter.Mark{Condition: in.rename(condition), As: out.names[marks[i].ID]})
 	}

@@ -164,7 +164,6 @@ func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
 		{"INSERT INTO keyed SELECT city" + recent, true, ""},
 		{"INSERT INTO changes SELECT city" + recent, true, ""},
 		{"INSERT INTO log SELECT city" + recent, false, ""},
-		{"SET 'pipeline.plan-version' = '1';" + view + "SELECT city" + recent, false, ""},
 		{"SET 'execution.runtime-mode' = 'batch'; SELECT city" + recent, false, ""},
 		{view + "SELECT city FROM (SELECT city, sold_at, NOW() AS n FROM sales) AS x WHERE sold_at > n", true, ""},
 		{view + "SELECT city FROM (SELECT city, sold_at > NOW() AS f FROM sales) AS x WHERE f", true, ""},

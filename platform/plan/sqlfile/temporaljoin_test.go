@@ -7,10 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
-	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
 // Trades 2, 3 and 8 are equal except for their times. Only trade 2 falls within the version whose rate is 1.100.
@@ -37,13 +33,6 @@ func TestTemporalJoinComparesOtherColumnsWithTheCurrentVersion(t *testing.T) {
 	narrowKey := strings.Replace(join, "currency STRING,\n  rate", "currency VARCHAR(3),\n  rate", 1)
 	if out, err := runInto(t, narrowKey+"AND"+equality, &result{}); err != nil || !slices.Equal(out.rows, []string{"2"}) {
 		t.Errorf("with a primary key of a shorter type: got %v, %v; want trade 2", out, err)
-	}
-	script, problems := sqlfile.ParseVersion("p", join+"AND"+equality, nil, planversion.V1)
-	if len(problems) > 0 {
-		t.Fatal(problems)
-	}
-	if !slices.ContainsFunc(script.File.Warnings, func(w pipelinespec.Problem) bool { return strings.Contains(w.Message, "outdated versions") }) {
-		t.Errorf("plan version 1 has the warnings %v, want one about outdated versions", script.File.Warnings)
 	}
 }
 
@@ -75,10 +64,6 @@ func TestATemporalJoinDoesNotMatchAKeyThatAnUpdateHasChanged(t *testing.T) {
 			SELECT k, v FROM o LEFT JOIN z FOR SYSTEM_TIME AS OF o.ts ON k = id`
 		for _, setting := range []string{"", inBatchMode} {
 			requireRows(t, setting+sql, []string{"1, null", "2, 20", "3, 10", "4, 30", "5, null", "6, null", "7, 5", "8, null"})
-		}
-		// The job graphs of plan version 1 must not change.
-		if script, problems := sqlfile.ParseVersion("p", sql, nil, planversion.V1); len(problems) > 0 || !strings.Contains(fmt.Sprint(script.File.Warnings), "change its key") {
-			t.Errorf("%s: plan version 1 does not warn of key changes: %v", format, problems)
 		}
 	}
 }

@@ -3,15 +3,14 @@ package sqlfile
 import (
 	"cmp"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
 // stateTTL returns the TTL in milliseconds of the state that stores an input, and records whether any state expires.
 func (l *lowering) stateTTL(hint int64, in *query.Relation) int64 {
-	ttl := effectiveTTL(hint, l.ttl, in, l.version)
-	if ttl > 0 && l.version.Has(planversion.TTLRenewal) {
+	ttl := effectiveTTL(hint, l.ttl, in)
+	if ttl > 0 {
 		l.file.State.Expires = true
 	}
 	return ttl
@@ -19,16 +18,11 @@ func (l *lowering) stateTTL(hint int64, in *query.Relation) int64 {
 
 // effectiveTTL combines a STATE_TTL hint with the script's TTL. The script's TTL does not apply after a temporal filter
 // or an updating table, which would retract rows that the state no longer contains.
-func effectiveTTL(hint, script int64, in *query.Relation, version planversion.Version) int64 {
-	if hint == query.NoTTL || hint == 0 && script > 0 && (temporallyFiltered(in) || version.Has(planversion.TableBoundedState) && boundedByTables(in)) {
+func effectiveTTL(hint, script int64, in *query.Relation) int64 {
+	if hint == query.NoTTL || hint == 0 && script > 0 && (temporallyFiltered(in) || boundedByTables(in)) {
 		return 0
 	}
 	return cmp.Or(hint, script)
-}
-
-// exemptFromTTL reports whether the script's TTL does not apply to a rank that the planner has added.
-func exemptFromTTL(op *query.Rank, version planversion.Version) bool {
-	return op.Lasting && version.Has(planversion.ClockColumns)
 }
 
 // rowBound is what limits the number of rows in a relation. An operation has the greatest bound of its inputs.
@@ -118,9 +112,9 @@ func isUpdatingTable(r *query.Relation) bool {
 // joinTTLHint returns the hint for one input of a join. The script's TTL does not apply to a bounded input that is joined
 // with a stream, because nothing would ever replace its rows. Nor does it apply to an updating table that is joined with a
 // temporal filter, whose retractions must find the same matches as its inserts.
-func joinTTLHint(j *query.Join, side int, version planversion.Version) int64 {
+func joinTTLHint(j *query.Join, side int) int64 {
 	in, other := j.Inputs()[side], j.Inputs()[1-side]
-	if j.TTL[side] == 0 && version.Has(planversion.TTLRenewal) && (in.Bounded && (!other.Bounded || version.Has(planversion.TableBoundedState) && boundedByTables(other)) || isUpdatingTable(in) && temporallyFiltered(other)) {
+	if j.TTL[side] == 0 && (in.Bounded && (!other.Bounded || boundedByTables(other)) || isUpdatingTable(in) && temporallyFiltered(other)) {
 		return query.NoTTL
 	}
 	return j.TTL[side]

@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -23,8 +22,6 @@ func TestUnchangedUpsertsAreForwardedIfStateExpires(t *testing.T) {
 	for script, want := range map[string]bool{
 		view:       false,
 		ttl + view: true,
-		"SET 'pipeline.plan-version' = '2';" + ttl + view:                    true,
-		"SET 'pipeline.plan-version' = '1';" + ttl + view:                    false,
 		"SELECT /*+ STATE_TTL('t' = '1 h') */ v, COUNT(*) FROM t GROUP BY v": true,
 	} {
 		_, o, found := graphOf(t, table+script, 1).Operator("table.t")
@@ -78,9 +75,8 @@ func TestTheBoundedInputOfAStreamingJoinDoesNotExpire(t *testing.T) {
 	const join = " v FROM e LEFT JOIN (VALUES (1), (2)) AS c(x) ON id = x"
 	for query, want := range map[string][2]int64{
 		"SELECT" + join: {1000, 0},
-		"SELECT /*+ STATE_TTL('c' = '5 s') */" + join:      {1000, 5000},
-		"SET 'pipeline.plan-version' = '1'; SELECT" + join: {1000, 1000},
-		"SELECT e.v FROM e JOIN u ON e.id = u.id":          {1000, 0},
+		"SELECT /*+ STATE_TTL('c' = '5 s') */" + join: {1000, 5000},
+		"SELECT e.v FROM e JOIN u ON e.id = u.id":     {1000, 0},
 	} {
 		if got := operatorConfig[equijoin.Config](t, ttlTables+query, equijoin.Kind).TTLMs; got != want {
 			t.Errorf("%s: got the TTLs %v, want %v", query, got, want)
@@ -137,8 +133,8 @@ func TestAViewKeepsItsStateIfOneWithAnotherTTLIsAdded(t *testing.T) {
 	const counts = " AS SELECT id, COUNT(*) AS n FROM log GROUP BY id"
 	kept := "CREATE MATERIALIZED VIEW a" + counts
 	added := "CREATE MATERIALIZED VIEW b WITH ('state.ttl' = '5 s')" + counts
-	was, _ := planView(t, "SELECT * FROM orders;"+kept, planversion.V3, revised{})
-	now, _ := planView(t, "SELECT * FROM orders;"+added+";"+kept, planversion.V3, revised{before: was})
+	was, _ := planView(t, "SELECT * FROM orders;"+kept, revised{})
+	now, _ := planView(t, "SELECT * FROM orders;"+added+";"+kept, revised{before: was})
 	for _, o := range was.Operators() {
 		if _, same, found := now.Operator(o.ID); len(o.State) > 0 && (!found || same.State[0].TTLMs != 0) {
 			t.Errorf("operator %s has become %+v", o.ID, same)

@@ -43,10 +43,10 @@ func (r *reader) inputTTLs(plan *query.Relation) (ttls []int64) {
 		}
 	case *query.Join:
 		if op.Regular() {
-			ttls = []int64{joinTTLHint(op, 0, r.options.version), joinTTLHint(op, 1, r.options.version)}
+			ttls = []int64{joinTTLHint(op, 0), joinTTLHint(op, 1)}
 		}
 	case *query.Rank:
-		if plan.Changes && !exemptFromTTL(op, r.options.version) {
+		if plan.Changes && !op.Lasting {
 			ttls = []int64{0}
 		}
 	case *query.Over:
@@ -55,7 +55,7 @@ func (r *reader) inputTTLs(plan *query.Relation) (ttls []int64) {
 		}
 	}
 	for i, hint := range ttls {
-		ttls[i] = effectiveTTL(hint, r.options.ttl, plan.Op.Inputs()[i], r.options.version)
+		ttls[i] = effectiveTTL(hint, r.options.ttl, plan.Op.Inputs()[i])
 	}
 	return ttls
 }

@@ -77,12 +77,11 @@ func TestTwoPhaseAggregation(t *testing.T) {
 
 func TestTwoPhasePlans(t *testing.T) {
 	for sql, want := range map[string]int{
-		"SELECT a1, AVG(a2) FROM a GROUP BY a1":                                    1,
-		"SELECT COUNT(*) FROM a UNION ALL SELECT SUM(a2) FROM a GROUP BY a1":       2,
-		"SELECT MAX(n) FROM (SELECT COUNT(*) AS n FROM a GROUP BY a1)":             1,
-		"SELECT COUNT(DISTINCT a2) FROM a GROUP BY a1":                             0,
-		"SELECT LAST_VALUE(a2) FROM a GROUP BY a1":                                 0,
-		"SET 'pipeline.plan-version' = '1'; SELECT a1, AVG(a2) FROM a GROUP BY a1": 0,
+		"SELECT a1, AVG(a2) FROM a GROUP BY a1":                              1,
+		"SELECT COUNT(*) FROM a UNION ALL SELECT SUM(a2) FROM a GROUP BY a1": 2,
+		"SELECT MAX(n) FROM (SELECT COUNT(*) AS n FROM a GROUP BY a1)":       1,
+		"SELECT COUNT(DISTINCT a2) FROM a GROUP BY a1":                       0,
+		"SELECT LAST_VALUE(a2) FROM a GROUP BY a1":                           0,
 	} {
 		serial, parallel := graphOf(t, streamTables+sql, 1), graphOf(t, streamTables+sql, 4)
 		if localPhases(serial) != 0 || localPhases(parallel) != want {

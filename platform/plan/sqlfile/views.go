@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -80,8 +79,6 @@ func (r *reader) viewBackfill(s *syntax.CreateView) *syntax.Error {
 			return refuse(o, "remove the duplicate option", "option '%s' is specified more than once", o.Key)
 		case value != "true" && value != "false":
 			return refuse(o, "use 'true' or 'false'", "invalid value '%s' for %s", o.Value, o.Key)
-		case !r.options.version.Has(planversion.StateIdentity):
-			return refuse(o, query.ReplanHint, "option '%s' requires plan version 2", o.Key)
 		case value == "false":
 			r.script.File.WithoutBackfill = append(r.script.File.WithoutBackfill, last(s.Name))
 		}
@@ -105,7 +102,7 @@ func (l *lowering) keep(name string, ttl int64, rows *query.Relation, at *place)
 	id := l.add(view.Kind, c, []string{at.from}, nil, 0)
 	made := &l.file.Operators[len(l.file.Operators)-1]
 	made.Name.Value = name + strings.TrimPrefix(id, view.Kind) // messages about its state use this name
-	if key := storableKey(rows); key != nil && l.version.Has(planversion.LogicalViewKeys) {
+	if key := storableKey(rows); key != nil {
 		made.UniqueKey = at.all(key)
 	}
 }

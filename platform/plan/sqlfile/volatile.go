@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -38,7 +37,7 @@ func compileSharingCalls(compile func(*query.Sharing) *reader) *reader {
 		raised := false
 		for _, call := range r.repeated {
 			// A temporal filter must see the definitions of the columns that read the current time.
-			if r.options.version.Has(planversion.SharedCalls) && (!call.clock || !slices.ContainsFunc(r.script.Plans, query.HasTemporalFilter)) {
+			if !call.clock || !slices.ContainsFunc(r.script.Plans, query.HasTemporalFilter) {
 				raised = sharing.Raise(call.site) || raised
 			}
 		}
@@ -55,12 +54,7 @@ func compileSharingCalls(compile func(*query.Sharing) *reader) *reader {
 	r = alignMarks(r, sharing, compile)
 	for _, call := range r.repeated {
 		at := syntax.Span{From: call.site - 1, To: call.site}
-		switch {
-		case call.clock:
-		case !r.options.version.Has(planversion.SharedCalls):
-			r.warnOnce(at, "in plan version 1, this call of "+call.function+" is evaluated more than once per row, so the result can be inconsistent",
-				"upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
-		default:
+		if !call.clock {
 			r.problem(refuse(at, "compute the value as a column of a subquery in FROM, or insert it into a topic and query that topic",
 				"this query would evaluate the non-deterministic function %s more than once per row%s", call.function, obstacle))
 		}
@@ -74,7 +68,7 @@ func alignMarks(r *reader, sharing *query.Sharing, compile func(*query.Sharing) 
 	repeats := func(r *reader) bool {
 		return slices.ContainsFunc(r.repeated, func(c *writtenCall) bool { return !c.clock })
 	}
-	if !repeats(r) || !r.options.version.Has(planversion.ClockColumns) {
+	if !repeats(r) {
 		return r
 	}
 	for _, policy := range []query.MarkPolicy{query.MarksAlways, query.MarksNever} {
@@ -98,7 +92,7 @@ func (l *lowering) callsIn(config any) (calls []writtenCall) {
 		}
 	})
 	for i, call := range calls {
-		if nodes := copies[call.site]; len(nodes) > 1 && !call.clock && (l.version.Has(planversion.SharedCalls) || awaitingCall(l.functions, nodes[0]) != nil) {
+		if nodes := copies[call.site]; len(nodes) > 1 && !call.clock {
 			for _, n := range nodes {
 				n.CopyOf = i + 1
 			}
@@ -139,7 +133,7 @@ func (l *lowering) variant(definition string, calls []writtenCall) int {
 			sites = append(sites, call.site)
 		}
 	}
-	if len(sites) == 0 || !l.version.Has(planversion.SharedCalls) {
+	if len(sites) == 0 {
 		return 0
 	}
 	known := l.variants[definition]

@@ -70,8 +70,4 @@ func TestCallsThatCannotBeSharedAreReported(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", sql, problems, want)
 		}
 	}
-	script, problems := sqlfile.Parse("test", "SET 'pipeline.plan-version' = '1';"+tables+"SELECT x, SUM(RAND()) FROM s GROUP BY ROLLUP (x)", nil)
-	if len(problems) > 0 || len(script.File.Warnings) != 1 || !strings.Contains(script.File.Warnings[0].Message, "more than once per row") {
-		t.Errorf("plan version 1: got %v, %+v", problems, script)
-	}
 }

@@ -62,9 +62,9 @@ func (w *watermarkOptions) apply(e *pipelinespec.EventTime, defaultIdle time.Dur
 	}
 }
 
-// withMinimumDelay delays a watermark by one millisecond if it equals the event time. A watermark covers its own millisecond,
+// WithMinimumDelay delays a watermark by one millisecond if it equals the event time. A watermark covers its own millisecond,
 // so the second of two rows with the same time would otherwise be late.
-func withMinimumDelay(watermark, eventTime *expr.Node) *expr.Node {
+func WithMinimumDelay(watermark, eventTime *expr.Node) *expr.Node {
 	undelayed := watermark
 	if watermark.Op == expr.OpCall && watermark.Name == "ADD INTERVAL" {
 		if delay, _ := expr.Fold(watermark.Args[1]); delay.Op == expr.OpConstant && delay.Value.Int == 0 {

@@ -55,5 +55,4 @@ func TestRowsWithEqualTimesAreNotLateWithoutADelay(t *testing.T) {
 		requireRows(t, ddl+"SELECT COUNT(*) FROM t GROUP BY TUMBLE(ts, INTERVAL '1' MINUTE)", []string{"3", "1"})
 		requireRows(t, ddl+"SELECT COUNT(*) FROM t AS a JOIN t AS b ON a.ts = b.ts", []string{"10"})
 	}
-	requireRows(t, "SET 'pipeline.plan-version' = '1';"+fmt.Sprintf(table, "ts")+"SELECT COUNT(*) OVER (ORDER BY ts) FROM t", []string{"1", "2"})
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -22,7 +21,7 @@ func isInferredNumber(c syntax.ColumnDefinition) bool {
 
 // guardInferredColumns sets the options that stop a pipeline if a widened column would make its result wrong.
 func (t *table) guardInferredColumns(spec connector.Spec, with map[string]string) {
-	if t.definition == nil || !t.version.Has(planversion.CorrectedValues) {
+	if t.definition == nil {
 		return
 	}
 	var rounded []string

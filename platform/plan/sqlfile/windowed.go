@@ -5,8 +5,6 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
-	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -15,7 +13,7 @@ import (
 // bySlices plans a window aggregation over time slices, so that a row is aggregated once however many windows contain
 // it. It returns nil if each row must be aggregated per window.
 func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
-	if op.Close == "" || op.Immediate || op.Emit.Updates() || op.In.Changes || !l.version.Has(planversion.StateIdentity) && l.file.State.Backend.Value == pipelinespec.Disk {
+	if op.Close == "" || op.Immediate || op.Emit.Updates() || op.In.Changes {
 		return nil
 	}
 	in := l.merger.Merge(op.In)

@@ -323,35 +323,35 @@ functions:
           to: [a/greeter, a/audit]
           typename: com.example/User
           options:
+            auto_offset_reset: latest
             brokers: kafka-broker:9092
             group: my-consumer-group
             isolation: read_uncommitted
             start: specific-offsets
             start_offsets: 0:91;1:11
-            start_otherwise: latest
             topic: user-topic
         - name: com-example-users-names
           connector: kafka
           to: [a/greeter]
           typename: io.statefun.types/string
           options:
+            auto_offset_reset: latest
             brokers: kafka-broker:9092
             group: my-consumer-group
             isolation: read_uncommitted
             start: group
-            start_otherwise: latest
             topic: names
         - name: com-example-old-old
           connector: kafka
           to: [a/greeter]
           typename: a/Old
           options:
+            auto_offset_reset: earliest
             brokers: k:9092
             jaas: x.ScramLoginModule required username="u" password="${secret:kafka}";
             mechanism: SCRAM-SHA-512
             security: SASL_SSL
             start: "2020-02-01T04:15:00Z"
-            start_otherwise: earliest
             topic: old
         - name: com-example-clicks-clicks
           connector: kinesis

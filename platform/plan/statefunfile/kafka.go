@@ -16,7 +16,7 @@ const kafkaConnector = "kafka"
 // kafkaIn reads Kafka topics, each as a separate ingress. It keeps StateFun's start position and handling of missing
 // data. Contrary to its documentation, StateFun starts at the latest record.
 func (c *converter) kafkaIn(n *yaml.Node) {
-	with := map[string]string{"start_otherwise": "latest"}
+	with := map[string]string{"auto_offset_reset": "latest"}
 	start := begin{mode: "latest"}
 	var id string
 	var topics *yaml.Node
@@ -25,7 +25,7 @@ func (c *converter) kafkaIn(n *yaml.Node) {
 		"address":         func(v *yaml.Node) { with["brokers"] = c.text(v) },
 		"consumerGroupId": func(v *yaml.Node) { with["group"] = c.text(v) },
 		"autoOffsetResetPosition": func(v *yaml.Node) {
-			if with["start_otherwise"] = strings.ToLower(c.text(v)); with["start_otherwise"] != "earliest" && with["start_otherwise"] != "latest" {
+			if with["auto_offset_reset"] = strings.ToLower(c.text(v)); with["auto_offset_reset"] != "earliest" && with["auto_offset_reset"] != "latest" {
 				c.problem(v, "use 'earliest' or 'latest'", "invalid autoOffsetResetPosition %q", v.Value)
 			}
 		},
@@ -44,7 +44,7 @@ func (c *converter) kafkaIn(n *yaml.Node) {
 		if own["start_offsets"] = strings.Join(start.offsets[topic], ";"); own["start_offsets"] == "" { // as if the group had no offset
 			delete(own, "start_offsets")
 			if own["start"] = "group"; own["group"] == "" {
-				own["start"] = own["start_otherwise"]
+				own["start"] = own["auto_offset_reset"]
 			}
 		}
 		return own
@@ -135,7 +135,7 @@ func (c *converter) properties(n *yaml.Node, with map[string]string) {
 		case name == "ssl.endpoint.identification.algorithm" && text == "https", strings.HasSuffix(name, "store.type") && text == "PEM":
 			// it has an equivalent option
 		case name == "flink.partition-discovery.interval-millis":
-			with["discover_every"] = text + "ms"
+			with["discovery_interval"] = text + "ms"
 		case strings.HasSuffix(name, "deserializer") || strings.HasSuffix(name, "serializer"):
 			c.warn(key, "", "property %s is ignored: records are read and written as raw bytes", name)
 		default:

@@ -13,14 +13,13 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/plan/physical"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // Split returns a graph in which each eligible aggregation with parallel input has a local phase. The local phases are
 // the last operators of their stages.
 func Split(g *jobgraph.Graph) *jobgraph.Graph {
-	if !planversion.Version(g.PlanVersion).Has(planversion.TwoPhaseAggregation) { // a pipeline file has no SQL features
+	if !g.SQL { // the aggregations of a pipeline file emit a result per row
 		return g
 	}
 	out := clone(g)

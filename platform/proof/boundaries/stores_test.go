@@ -151,7 +151,7 @@ func redisStream(t *testing.T, _ sample.Generator, tb *table) store {
 
 func redisHashes(t *testing.T, _ sample.Generator, tb *table) store {
 	prefix := uniqueName() + ":"
-	s, _ := redisStore(t, tb, options{"hashes": prefix}, func(p redis.Pipeliner, id model.Value, fields []string) {
+	s, _ := redisStore(t, tb, options{"hash_prefix": prefix}, func(p redis.Pipeliner, id model.Value, fields []string) {
 		p.HSet(t.Context(), fmt.Sprint(prefix, id), fields)
 	})
 	return s

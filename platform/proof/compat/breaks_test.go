@@ -34,17 +34,16 @@ func TestAnIcebergSinkWithAKeyKeepsAppending(t *testing.T) {
 
 	s.serve(today(t))
 	s.weir("", "pipeline", "resume", "history")
-	for i, edit := range [][]string{{" WHERE n > 0"}, {" WHERE n > -1"}, {" WHERE n > -1", "--replan"}, {" WHERE n > -2"}} {
-		s.weir(script("", edit[0]), append([]string{"pipeline", "apply", "-"}, edit[1:]...)...)
-		publish(i + 2)
-		s.answers(query, rows...)
+	s.weir("", "pipeline", "rescale", "history", "--parallelism", "1")
+	publish(2)
+	s.answers(query, rows...)
+	edited := script("", " WHERE n > 0")
+	if _, err := s.try(edited, "pipeline", "apply", "-"); err == nil {
+		t.Error("an edit starts upserts without consent")
 	}
-	if _, err := s.try(strings.Replace(script("", " GROUP BY k"), "k, n FROM", "k, MAX(n) FROM", 1), "pipeline", "apply", "-"); err == nil || !strings.Contains(err.Error(), "write.upsert.enabled") {
-		t.Errorf("an updating query: %v; want an error that names the option", err)
-	}
-	s.weir(script(", 'write.upsert.enabled' = 'true'", " WHERE n > -2"), "pipeline", "apply", "-", "--allow-dropped-state")
-	publish(9)
-	s.answers(query, `{"k":1,"n":9}`)
+	s.weir(strings.Replace(edited, ", PRIMARY KEY (k) NOT ENFORCED", "", 1), "pipeline", "apply", "-")
+	publish(3)
+	s.answers(query, rows...)
 }
 
 // Release de01b096 accepted these files. Today, they are invalid for a new pipeline.

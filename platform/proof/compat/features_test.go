@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/proof/e2e"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 )
 
@@ -148,7 +150,8 @@ func cursorFeature() *feature {
 		for fed := step == 0; stream.Receive(); fed = true {
 			event := stream.Msg()
 			if step > 0 && event.GetSnapshot() != nil {
-				s.t.Fatalf("step %d: the cursor %q causes a new snapshot", step, s.cursor)
+				s.requireDisplacedCursor()
+				clear(rows)
 			}
 			if !fed { // only now, because new checkpoints could displace the checkpoint of the cursor
 				feed(s, step)
@@ -162,6 +165,16 @@ func cursorFeature() *feature {
 		s.t.Fatalf("step %d: the subscription ended with the rows %v: %v", step, rows, stream.Err())
 	}
 	return f
+}
+
+// requireDisplacedCursor fails unless the restarts of an upgrade have displaced the checkpoint of the cursor.
+func (s *site) requireDisplacedCursor() {
+	status, err := s.client.Status(s.t.Context(), "cursor")
+	must(s.t, err)
+	at, err := strconv.ParseUint(strings.Split(s.cursor, ".")[1], 10, 64)
+	if must(s.t, err); status.GetLastCheckpoint().GetId() <= at+deploy.DefaultRetain {
+		s.t.Fatalf("the cursor %q causes a new snapshot at checkpoint %d", s.cursor, status.GetLastCheckpoint().GetId())
+	}
 }
 
 // applyChanges updates the count of each row, and removes the rows whose count is zero.

@@ -12,10 +12,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/manifest"
-	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // releasedGraphs runs the released planner on the release's own test inputs and writes the job graphs into dir.
@@ -86,9 +84,7 @@ func (w *plannerWorld) HasSecret(name string) bool { return name == "nothing" }
 
 func (w *plannerWorld) TopicNames() []string { return w.Topics }
 
-// A graph's digest determines whether an applied file is unchanged, and its IDs identify state. Both the files and the
-// graphs therefore come from the release.
-func TestReleasedPipelinesKeepTheirJobGraphs(t *testing.T) {
+func TestReleasedPipelineFileGraphsMigrate(t *testing.T) {
 	eachCommit(t, releasedCommits(t), comparePipelineGraphs)
 }
 
@@ -113,35 +109,9 @@ func comparePipelineGraphs(t *testing.T, commit string) {
 	if len(golden.Pipelines) < 15 {
 		t.Fatalf("only %d pipelines of the release were planned", len(golden.Pipelines))
 	}
+	counts := routeCounts{}
 	for _, p := range golden.Pipelines {
-		t.Run(p.Name, func(t *testing.T) {
-			f, problems := pipelinefile.Parse([]byte(p.File))
-			if len(problems) > 0 {
-				t.Fatalf("the file is refused: %v", problems)
-			}
-			plan, problems := planner.Make(f, golden.World)
-			if len(problems) > 0 {
-				t.Fatalf("the file is refused: %v", problems)
-			}
-			sameGraph(t, plan.Graph, p.Graph)
-		})
+		counts.add(t, golden.World, p.Name, []byte(p.File), p.Graph)
 	}
-}
-
-// sameGraph compares a job graph with its released encoding and shows the first difference.
-func sameGraph(t *testing.T, graph *jobgraph.Graph, want string) {
-	t.Helper()
-	got, err := jobgraph.Encode(graph)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(got) == want {
-		return
-	}
-	at := 0
-	for at < min(len(got), len(want)) && got[at] == want[at] {
-		at++
-	}
-	at = max(0, at-60)
-	t.Errorf("the job graph differs\n got …%.200s\nwant …%.200s", got[at:], want[at:])
+	t.Log(counts)
 }

@@ -111,13 +111,28 @@ func recordServer(t *testing.T, r *release, store, target string) {
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(s.Dir, "notes.json"), text, 0o644))
 	saveBucket(t, bucket, filepath.Join(s.Dir, "bucket"))
-	archive := filepath.Join(t.TempDir(), "server.tar")
-	if out, err := command(t.Context(), s.Dir, "tar", "--exclude", "data/cache", "--exclude", "data/audit.log", "-cf", archive, "data", "bucket", "notes.json"); err != nil {
-		t.Fatal(err, out)
+	s.archive(target, "data", "bucket", "notes.json")
+}
+
+// archive writes some files of a site to a recording.
+func (s *site) archive(target string, files ...string) {
+	archive := filepath.Join(s.t.TempDir(), "server.tar")
+	if out, err := command(s.t.Context(), s.Dir, "tar", append([]string{"--exclude", "data/cache", "--exclude", "data/audit.log", "-cf", archive}, files...)...); err != nil {
+		s.t.Fatal(err, out)
 	}
-	text, err = os.ReadFile(archive)
-	must(t, err)
-	must(t, writeCompressed(target, text))
+	text, err := os.ReadFile(archive)
+	must(s.t, err)
+	must(s.t, writeCompressed(target, text))
+}
+
+// extract is the inverse of archive.
+func (s *site) extract(path string) {
+	text, err := readCompressed(path)
+	must(s.t, err)
+	must(s.t, os.WriteFile(filepath.Join(s.Dir, "server.tar"), text, 0o644))
+	if out, err := command(s.t.Context(), s.Dir, "tar", "-xf", "server.tar"); err != nil {
+		s.t.Fatal(err, out)
+	}
 }
 
 func TestRecordedServersResumeExactlyOnce(t *testing.T) {
@@ -132,12 +147,7 @@ func TestRecordedServersResumeExactlyOnce(t *testing.T) {
 func unpackRecording(t *testing.T, store, path string, bucket *s3test.Server) (*site, notes) {
 	t.Helper()
 	s := newFeatureSite(t, store, bucket)
-	text, err := readCompressed(path)
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(s.Dir, "server.tar"), text, 0o644))
-	if out, err := command(t.Context(), s.Dir, "tar", "-xf", "server.tar"); err != nil {
-		t.Fatal(err, out)
-	}
+	s.extract(path)
 	n := readNotes(t, filepath.Join(s.Dir, "notes.json"))
 	s.cursor = n.Cursor
 	return s, n

@@ -33,7 +33,6 @@ const (
 	beforeEnd    = compared + "with no rows, before the end of a batch job's input"
 	upperBound   = compared + "only with an upper bound, in an unfinished batch job"
 
-	oldVersion   = outside + "plan version 2"
 	expiring     = outside + "TTL"
 	readsClock   = outside + "current time"
 	droppedState = outside + "dropped state"
@@ -74,8 +73,6 @@ func (r *workerRun) compareCheckpoint(published bool) *failure {
 		var how outcome
 		var f *failure
 		switch {
-		case o.PlanVersion == 2:
-			how = oldVersion
 		case o.TTL == scenario.ShortTTL || o.TTL == scenario.LongTTL:
 			how = expiring
 		case q.ReadsClock():

@@ -14,13 +14,8 @@ import (
 // failure is the result of a case that does not pass. Shrinking preserves the symptom.
 type failure struct{ symptom, details string }
 
-// knownFault is the result of a case that meets a fault of plan version 2, such as its limit of 4,096 bytes for a key.
-var knownFault = &failure{symptom: "known fault"}
-
 // unsupported is the result of a case whose script is rejected as the manual describes.
 var unsupported = &failure{symptom: "unsupported"}
-
-const keyLimitText = "but the limit is 4096"
 
 func failf(symptom, format string, args ...any) *failure {
 	return &failure{symptom, fmt.Sprintf(format, args...)}

@@ -67,7 +67,7 @@ func runMissingFunctions(t *testing.T, reached map[string]int) {
 				reached[feature]++
 				delete(missing, feature)
 			})
-		} else if f != knownFault && f != unsupported {
+		} else if f != unsupported {
 			report(t, scenario.Worker, c, f, runOnWorker)
 			return
 		}

@@ -77,7 +77,7 @@ func (r *workerRun) settle(check func() *failure) (f *failure) {
 		}
 		if f = check(); f == nil {
 			matches++
-		} else if f == knownFault || matches > 0 || time.Since(start) > scenario.Tick/2 {
+		} else if matches > 0 || time.Since(start) > scenario.Tick/2 {
 			return f
 		}
 	}

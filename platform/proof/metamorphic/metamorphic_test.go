@@ -63,7 +63,7 @@ func search(t *testing.T, target scenario.Target, cases, concurrency int, run ru
 				c := scenario.Generate(seed, target, functions())
 				runningCases.Store(c, target)
 				f := run(t, c, reach)
-				if describe(c, reach); f == knownFault || f == unsupported {
+				if describe(c, reach); f == unsupported {
 					reach(f.symptom)
 				} else if f != nil {
 					reach("failure")
@@ -74,8 +74,8 @@ func search(t *testing.T, target scenario.Target, cases, concurrency int, run ru
 		})
 	}
 	runs.Wait()
-	t.Logf("%d cases, of which %d hit a known fault and %d are unsupported; %d of %d results are empty",
-		reached["case"], reached[knownFault.symptom], reached[unsupported.symptom], reached["empty result"], reached["result"])
+	t.Logf("%d cases, of which %d are unsupported; %d of %d results are empty",
+		reached["case"], reached[unsupported.symptom], reached["empty result"], reached["result"])
 	return reached
 }
 

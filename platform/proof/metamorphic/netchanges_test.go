@@ -24,7 +24,6 @@ CREATE TABLE audit (k INT, n INT) WITH ('connector' = 'topic', 'topic' = 'audit'
 		{"", "SELECT k, SUM(x) FROM events, UNNEST(ARRAY[n, -n]) AS u (x) GROUP BY k", true},
 		{"", join, true},
 		{"SET 'pipeline.sink-changes' = 'all';", join, false},
-		{"SET 'pipeline.plan-version' = '2';", join, false},
 	} {
 		p, f := plan(c.settings+tables+"INSERT INTO audit "+c.query, scenario.Streaming, 2, nil)
 		if f != nil {

@@ -80,7 +80,7 @@ func evaluate(template, literal string) (model.Value, bool) {
 		if err != nil {
 			return nil, err
 		}
-		return (&scalar.Binder{Scope: noColumns{}, Zone: "UTC", Lossless: true}).Bind(e)
+		return (&scalar.Binder{Scope: noColumns{}, Zone: "UTC"}).Bind(e)
 	}
 	n, err := bind(literal)
 	if err != nil { // some invalid arguments, such as date patterns, are rejected only if they are constant

@@ -28,9 +28,6 @@ func (r *workerRun) replan() *failure {
 	if before != nil {
 		for _, o := range before.Operators() {
 			if _, _, kept := next.Operator(o.ID); len(o.State) > 0 && !kept && !isMerged(o, before, next) {
-				if r.frozen && r.c.Options.PlanVersion == 2 { // a copy of a view reads the clock again, so it is another query
-					return unsupported
-				}
 				return failf("state dropped", "%s is missing after a change to\n%s", o.ID, r.c.Script(names, r.c.Queries, r.spelling))
 			}
 		}

@@ -18,7 +18,7 @@ func (r *serverRun) awaitResults() (f *failure) {
 	for deadline, matches := time.Now().Add(stallTimeout), 0; matches < 2; time.Sleep(100 * time.Millisecond) {
 		if f = r.compare(ev); f == nil {
 			matches++
-		} else if matches = 0; f == knownFault || time.Now().After(deadline) || r.isSettled() {
+		} else if matches = 0; time.Now().After(deadline) || r.isSettled() {
 			return r.compare(ev)
 		}
 	}
@@ -59,12 +59,6 @@ func (r *serverRun) compare(ev *model.Evaluator) *failure {
 
 // explain replaces a failure if a dead letter shows that its cause is known.
 func (r *serverRun) explain(f *failure) *failure {
-	for _, name := range []string{r.names.Pipeline(), r.names.Handoff()} {
-		letters, err := r.pipelines.ListDeadLetters(r.ctx, connect.NewRequest(&weirv1.ListDeadLettersRequest{Name: name}))
-		if err == nil && strings.Contains(letters.Msg.String(), keyLimitText) && r.c.Options.PlanVersion == 2 {
-			return knownFault
-		}
-	}
 	return f
 }
 

@@ -76,9 +76,7 @@ func (r *workerRun) checkDeadLetters() *failure {
 		}
 		if field(letter.Row, "decoded") == false {
 			undecodable[[2]string{field(letter.Row, "operator").(string), field(letter.Row, "topic").(string)}]++
-		} else if reason := field(letter.Row, "reason").(string); strings.Contains(reason, keyLimitText) && r.c.Options.PlanVersion == 2 {
-			return knownFault
-		} else if !canFail {
+		} else if reason := field(letter.Row, "reason").(string); !canFail {
 			return failf("dead letter: "+generatedNames.ReplaceAllString(reason, "#"), "%s: %s", field(letter.Row, "operator"), reason)
 		}
 	}
@@ -87,10 +85,8 @@ func (r *workerRun) checkDeadLetters() *failure {
 	if open < 0 && !edited && r.c.Options.TTL == "" {
 		return failf("unmatched retraction of an error", "%d more errors were closed than opened", -open)
 	}
-	// In plan version 2, a pipeline without a sink writes dead letters at least once. That is a known fault.
-	exactlyOnce := r.c.Options.PlanVersion != 2 || slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool { return q.Output != scenario.View })
 	for source, n := range undecodable {
-		if n < r.bad[source[1]] || n > r.bad[source[1]] && exactlyOnce {
+		if n != r.bad[source[1]] {
 			return failf("wrong number of dead letters", "%s has %d, want %d", source[0], n, r.bad[source[1]])
 		}
 	}

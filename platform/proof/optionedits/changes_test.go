@@ -59,10 +59,7 @@ func (g *generator) addOutput(p *pipeline, source int) {
 }
 
 func (g *generator) newPipeline() pipeline {
-	p := pipeline{version: pick(g, 3, 3, 3, 3, 3, 3, 2, 1), parallelism: pick(g, 1, 1, 2)}
-	if len(g.theme.changes) > 0 { // version 1 is only upgraded
-		p.version = max(p.version, 2)
-	}
+	p := pipeline{parallelism: pick(g, 1, 1, 2)}
 	sources := g.theme.sources
 	if len(sources) == 0 && len(g.theme.shapes) > 0 && !slices.Contains(g.theme.shapes, "copy") {
 		sources = []string{"topic", "watched", "ordered", "files"} // the shapes require append-only input
@@ -119,9 +116,8 @@ var changes = map[string]change{
 	"path": {apply: func(_ *generator, p *pipeline, o *output) {
 		p.tables[o.a].pattern = sourceKinds[p.tables[o.a].kind].files
 	}},
-	"delay":   {apply: func(_ *generator, p *pipeline, o *output) { p.tables[o.a].longDelay = !p.tables[o.a].longDelay }},
-	"ttl":     {apply: func(_ *generator, p *pipeline, _ *output) { p.ttl = !p.ttl }},
-	"version": {apply: func(_ *generator, p *pipeline, _ *output) { p.version = 3 }},
+	"delay": {apply: func(_ *generator, p *pipeline, o *output) { p.tables[o.a].longDelay = !p.tables[o.a].longDelay }},
+	"ttl":   {apply: func(_ *generator, p *pipeline, _ *output) { p.ttl = !p.ttl }},
 
 	"new output": {weight: 4, apply: func(g *generator, p *pipeline, _ *output) { g.addOutput(p, g.IntN(len(p.tables))) }},
 	"removed output": {weight: 2, apply: func(_ *generator, p *pipeline, _ *output) {
@@ -164,9 +160,6 @@ func (g *generator) revise(before pipeline, excluded ...string) (after pipeline,
 		if tries < 10 { // the changes of the theme may not apply
 			name = pickFrom(g, g.theme.changes, name)
 		}
-		if before.version == 1 { // it detects fewer changes
-			name, wanted = "version", 1
-		}
 		changed := g.IntN(len(next.outputs))
 		if g.theme.hasView {
 			changed = 0
@@ -177,7 +170,7 @@ func (g *generator) revise(before pipeline, excluded ...string) (after pipeline,
 			after, names = next, append(names, name)
 		}
 	}
-	if i := slices.IndexFunc(after.outputs, isView); g.theme.hasView && before.version > 1 && i >= 0 {
+	if i := slices.IndexFunc(after.outputs, isView); g.theme.hasView && i >= 0 {
 		g.another(&after.outputs[i].value, len(values)) // so that the other changes are part of a backfill
 		names = append(names, "value")
 	}

@@ -60,9 +60,6 @@ func (c *scriptCase) hasRejected(source int) bool {
 // failBackfill starts a backfill that fails at an existing row or at a row that arrives while it catches up. The original
 // pipeline must report that, and continue unharmed.
 func (c *scriptCase) failBackfill() bool {
-	if c.current.version == 1 {
-		return true
-	}
 	failingID := c.idOf(0, 0)
 	if c.oneIn(5) {
 		failingID = firstID

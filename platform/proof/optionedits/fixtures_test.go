@@ -43,7 +43,7 @@ func decodingEdits() []edit {
 		{option: "format", to: "csv", records: []string{`{"id":1,"s":"one"}`, "2,two,,"}, last: last},
 		{option: "time_unit", to: "ms"},
 		{option: "encoding", to: "windows-1252", records: []string{`{"id":1,"s":"é"}`}},
-		{option: "any_text", to: "false", records: []string{`{"id":1,"s":"one"}`, `{"id":2,"s":{"a":1}}`}},
+		{option: "json_as_string", to: "false", records: []string{`{"id":1,"s":"one"}`, `{"id":2,"s":{"a":1}}`}},
 		{option: "ignore_bad_values", to: "true", records: []string{`{"id":1,"s":"one"}`, `{"id":2,"d":"bad"}`}},
 		{option: "on_truncate", to: "skip", from: with{"format": "debezium-json"}, records: []string{`{"op":"c","after":{"id":1}}`}, last: `{"op":"c","after":{"s":"last"}}`},
 		{option: "flexible_dates", to: "false", from: with{"format": "debezium-json"}, last: `{"op":"c","after":{"s":"last"}}`,
@@ -51,9 +51,9 @@ func decodingEdits() []edit {
 		csv("null", "NA", with{}, "1,NA,NA,NA", "9,last,NA,NA"),
 		csv("delimiter", ";", with{"delimiter": ","}, "1;one;;", "9;last;;"),
 		csv("fields", "d;s;id;t", with{"fields": "id;s;d;t"}, "1,one,2,", last),
-		csv("empty_text", "false", with{}, "1,,,", last),
-		csv("decimal", ",", with{"decimal": "."}, `1,one,"1,234",`, last),
-		csv("dates", "mdy", with{"dates": "dmy"}, "1,one,,01/02/2006 00:00:00", last),
+		csv("empty_as_string", "false", with{}, "1,,,", last),
+		csv("decimal_separator", ",", with{"decimal_separator": "."}, `1,one,"1,234",`, last),
+		csv("date_order", "mdy", with{"date_order": "dmy"}, "1,one,,01/02/2006 00:00:00", last),
 	}
 }
 
@@ -83,15 +83,15 @@ func sourceFixtures() []*fixture {
 		},
 		{
 			connector: "file", kind: "source", script: counting(columns+withT, "id, s, d, t"),
-			options: with{"path": "$DIR/in/", "format": "json", "time_unit": "s", "watch": "100 ms", "settle": "0 s"},
+			options: with{"path": "$DIR/in/", "format": "json", "time_unit": "s", "watch": "100 ms", "min_file_age": "0 s"},
 			prepare: func(*editCase) {}, feed: feedFiles, read: readView, notRun: []string{"key", "metadata.#", "field_types", "schema", "endpoint"},
 			edits: append(decodingEdits(),
 				edit{option: "path", to: "$DIR/in" + other + "/"},
 				edit{option: "header", to: "yes", from: with{"format": "csv", "header": "no"}, records: []string{"id,s,d,t", "1,one,,"}, last: "id,s,d,t\n9,last,,"},
 				edit{option: "watch", to: "200 ms"},
 				edit{option: "watch", to: ""},
-				edit{option: "settle", to: "10 ms"},
-				edit{option: "in_order", to: "true"},
+				edit{option: "min_file_age", to: "10 ms"},
+				edit{option: "ordered_names", to: "true"},
 				edit{option: "splits", to: "3"},
 				edit{option: "exact_strings", to: "true"},
 				edit{option: "exact_numbers", to: "true"},
@@ -128,7 +128,7 @@ func sourceFixtures() []*fixture {
 }
 
 func cacheEdits() []edit {
-	return []edit{{option: "cache_rows", to: "0"}, {option: "cache_for", to: "1 s"}}
+	return []edit{{option: "cache_rows", to: "0"}, {option: "cache_ttl", to: "1 s"}}
 }
 
 func postgresOptions(table string) with {
@@ -148,7 +148,7 @@ func postgresEdits() []edit {
 }
 
 func sinkFixtures() []*fixture {
-	databaseEdits := []edit{{option: "delivery", to: "at-least-once"}, {option: "marks", to: "$RUN_marks"}}
+	databaseEdits := []edit{{option: "delivery", to: "at-least-once"}, {option: "checkpoint_table", to: "$RUN_marks"}}
 	csv := with{"format": "csv"}
 	nonFinite := edit{option: "non_finite_strings", to: "false", records: []string{`{"id":1,"d":"NaN"}`}}
 	narrow := writing("id INT, s STRING"+withKey, "id, s")
@@ -177,7 +177,7 @@ func sinkFixtures() []*fixture {
 			prepare: prepareInputTopics, feed: feedTopics, read: readFiles, notRun: []string{"schema", "endpoint"},
 			edits: []edit{
 				{option: "path", to: "$DIR/$RUN" + other + "/"}, {option: "format", to: "json"}, {option: "header", to: "no"}, {option: "partition", to: "id"},
-				{option: "roll_bytes", to: "1 kb"}, {option: "roll_interval", to: "20 ms"}, {option: "compression", to: "gzip"}, {option: "success_after", to: "10 ms"},
+				{option: "roll_bytes", to: "1 kb"}, {option: "roll_interval", to: "20 ms"}, {option: "compression", to: "gzip"}, {option: "success_file_delay", to: "10 ms"},
 				{option: "time_unit", to: "s"}, {option: "null", to: "NA"}, {option: "delimiter", to: ";"}, {option: "spreadsheet", to: "true"},
 				{option: "decimal_comma", to: "true"}, nonFinite, {option: "exact_strings", to: "true"},
 			},

@@ -31,7 +31,7 @@ func TestAPipelineRunsTheModuleFilesThatItNames(t *testing.T) {
 		for range 2 {
 			f, g := random.IntN(len(moduleFiles)), random.IntN(len(moduleFiles))
 			c.addFile("", "pipeline.sql", c.expand(fmt.Sprintf(`SET 'pipeline.name' = '$CASE'; SET 'execution.runtime-mode' = 'streaming';
-CREATE TABLE t (n BIGINT) WITH ('connector' = 'file', 'path' = '$DIR/in/', 'format' = 'json', 'watch' = '100 ms', 'settle' = '0 s');
+CREATE TABLE t (n BIGINT) WITH ('connector' = 'file', 'path' = '$DIR/in/', 'format' = 'json', 'watch' = '100 ms', 'min_file_age' = '0 s');
 CREATE FUNCTION f(n BIGINT) RETURNS BIGINT LANGUAGE WASM AS '%s#scaled';
 CREATE FUNCTION g(n BIGINT) RETURNS BIGINT LANGUAGE WASM AS '%s#scaled';
 CREATE MATERIALIZED VIEW $CASE AS SELECT f(n) AS f, g(n) AS g FROM t;`, moduleFiles[f], moduleFiles[g]), ""))

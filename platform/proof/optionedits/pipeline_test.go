@@ -21,8 +21,8 @@ var sourceKinds = map[string]sourceKind{
 	"topic":   {options: "'connector' = 'topic', 'topic' = '$NAME', 'format' = 'json'"},
 	"upserts": {options: "'connector' = 'topic', 'topic' = '$NAME', 'format' = 'json'", keyed: true},
 	"cdc":     {options: "'connector' = 'postgres-cdc', 'table' = '$NAME', " + postgresLogin, keyed: true},
-	"watched": {options: "'connector' = 'file', 'path' = '$DIR/$NAME/', 'format' = 'json', 'watch' = '100 ms', 'settle' = '0 s'", files: true},
-	"ordered": {options: "'connector' = 'file', 'path' = '$DIR/$NAME/', 'format' = 'json', 'watch' = '100 ms', 'settle' = '0 s', 'in_order' = 'true'", files: true},
+	"watched": {options: "'connector' = 'file', 'path' = '$DIR/$NAME/', 'format' = 'json', 'watch' = '100 ms', 'min_file_age' = '0 s'", files: true},
+	"ordered": {options: "'connector' = 'file', 'path' = '$DIR/$NAME/', 'format' = 'json', 'watch' = '100 ms', 'min_file_age' = '0 s', 'ordered_names' = 'true'", files: true},
 	"files":   {options: "'connector' = 'file', 'path' = '$DIR/$NAME/', 'format' = 'json'", files: true, isBounded: true},
 }
 
@@ -172,7 +172,6 @@ type pipeline struct {
 	tables      [3]table
 	outputs     []output
 	removed     []output
-	version     int
 	parallelism int
 	ttl         bool
 }
@@ -197,8 +196,7 @@ func (p *pipeline) isValid() bool {
 			}
 		}
 		return query.updates && sink.appends || o.shape == "union" && o.a == o.b || o.shape == "random" && o.sink == "view" ||
-			o.shape == "clock" && (!sink.appends || p.reads(o.a, isTimed)) || !slices.Contains(sink.extras, o.extra) || o.split > 0 && !sink.shared ||
-			p.version == 1 && (o.split > 0 || o.shape == "recent" || o.shape == "unmatched")
+			o.shape == "clock" && (!sink.appends || p.reads(o.a, isTimed)) || !slices.Contains(sink.extras, o.extra) || o.split > 0 && !sink.shared
 	})
 }
 
@@ -277,7 +275,7 @@ func (p *pipeline) script() string {
 		}
 	}
 	sql := fmt.Sprintf("SET 'pipeline.name' = '$CASE'; SET 'execution.runtime-mode' = 'streaming'; SET 'pipeline.sleep' = '1 s';\n"+
-		"SET 'pipeline.plan-version' = '%d'; SET 'parallelism.default' = '%d';\n", p.version, p.parallelism)
+		"SET 'parallelism.default' = '%d';\n", p.parallelism)
 	if p.ttl {
 		sql += "SET 'table.exec.state.ttl' = '7 d';\n"
 	}

@@ -68,8 +68,6 @@ type SinkCapabilities struct {
 	RecreatesTable bool
 	// Discards is set if the sink stores nothing.
 	Discards bool
-	// IgnoredKeys is set if release de01b096 appended to a table with a primary key (ADR 110).
-	IgnoredKeys bool
 }
 
 // Catalog describes the use of a connector by CREATE CATALOG.

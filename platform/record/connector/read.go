@@ -71,11 +71,7 @@ func (s Spec) Read(options json.RawMessage) (Values, error) {
 }
 
 func (s Spec) fault(field, why string) error {
-	e := &FieldError{Kind: s.Kind, Field: field, Reason: why}
-	if f, _ := s.Field(field); f != nil && f.Name == field {
-		e.renamed = f.Renamed
-	}
-	return e
+	return &FieldError{Kind: s.Kind, Field: field, Reason: why}
 }
 
 // clientPrefix starts the names under which Flink passes options to a client library, such as Kafka's.

@@ -1,7 +1,6 @@
 package connector
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -46,9 +45,6 @@ const AnyName = "#"
 // Field is one field of a connector's configuration.
 type Field struct {
 	Name string
-	// Renamed is the documented name, if it differs from Name. Name remains the key in Values and in job graphs, so
-	// renaming an option changes no operator ID, and older workers still understand it.
-	Renamed string
 	// Also has other names that are read, such as Flink's.
 	Also     []string
 	Type     FieldType
@@ -66,7 +62,7 @@ type Field struct {
 	Exclusive bool
 	// Kinds are the kinds of values that the option affects, at any depth. Nil means all.
 	Kinds []schema.Kind
-	// Automatic reports whether SQL enables a flag from plan version 3 on, given the other options. It can be nil. See ADR 158.
+	// Automatic reports whether SQL enables a flag, given the other options. It can be nil. See ADR 158.
 	Automatic func(Settings) bool
 	// Strict is set for a flag that strict mode enables. See ADR 159.
 	Strict bool
@@ -79,9 +75,6 @@ func (f *Field) IsSecret(value string) bool {
 
 // Names returns all names of a field, starting with the documented one.
 func (f *Field) Names() []string {
-	if f.Renamed != "" {
-		return append([]string{f.Renamed, f.Name}, f.Also...)
-	}
 	return append([]string{f.Name}, f.Also...)
 }
 
@@ -140,11 +133,10 @@ func (v Values) Given() []string { return v.given }
 type FieldError struct {
 	Kind, Field string
 	Reason      string
-	renamed     string
 }
 
 func (e *FieldError) Error() string {
-	return fmt.Sprintf("%s: option %q: %s", e.Kind, cmp.Or(e.renamed, e.Field), e.Reason)
+	return fmt.Sprintf("%s: option %q: %s", e.Kind, e.Field, e.Reason)
 }
 
 // Fault is a mistake in a field that only the connector sees.
@@ -178,7 +170,7 @@ func (s Spec) Called(option, field string) bool {
 
 // match tells whether an option is this field's, and under which name.
 func (f *Field) match(option string) (string, bool) {
-	if option == f.Name || option == f.Renamed && option != "" || slices.Contains(f.Also, option) {
+	if option == f.Name || slices.Contains(f.Also, option) {
 		return f.Name, true
 	}
 	before, after, pattern := strings.Cut(f.Name, AnyName)
@@ -208,7 +200,7 @@ func between(s, before, after string) (string, bool) {
 func (s Spec) names() []string {
 	names := make([]string, len(s.Fields))
 	for i, f := range s.Fields {
-		names[i] = cmp.Or(f.Renamed, f.Name)
+		names[i] = f.Name
 	}
 	return names
 }

@@ -66,21 +66,3 @@ func TestHelpNamesEveryOption(t *testing.T) {
 		}
 	}
 }
-
-func TestRenamedOption(t *testing.T) {
-	s := Spec{Kind: "source", Fields: []Field{{Name: "every", Renamed: "poll_interval", Type: Duration}}}
-	for _, options := range []string{`{"every":"2s"}`, `{"poll_interval":"2s"}`} {
-		if v, err := s.Read([]byte(options)); err != nil || v.Duration("every").Seconds() != 2 {
-			t.Errorf("%s: %v, %v", options, v, err)
-		}
-	}
-	for options, want := range map[string]string{
-		`{"poll_interval":"soon"}`:            `option "poll_interval": invalid duration`,
-		`{"poll_intervall":"2s"}`:             `did you mean "poll_interval"?`,
-		`{"every":"1s","poll_interval":"2s"}`: "remove one of them",
-	} {
-		if _, err := s.Read([]byte(options)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %s", options, err, want)
-		}
-	}
-}

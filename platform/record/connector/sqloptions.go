@@ -86,20 +86,3 @@ func parseSize(text string) (int64, bool) {
 	}
 	return 0, false
 }
-
-// StoredName returns the name under which a renamed option is stored. Any other name is returned unchanged.
-func (c *Connector) StoredName(option string) string {
-	var fields []Field
-	if c.Source != nil {
-		fields = c.Source.Spec.Fields
-	}
-	if c.Sink != nil {
-		fields = slices.Concat(fields, c.Sink.Spec.Fields)
-	}
-	for _, f := range fields {
-		if f.Renamed != "" && f.Renamed == option {
-			return f.Name
-		}
-	}
-	return option
-}

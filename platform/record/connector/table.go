@@ -70,14 +70,14 @@ func (u *Unanswered) Error() string { return u.Why.Error() }
 // The names of the lookup cache options.
 const (
 	CacheRows = "cache_rows"
-	CacheFor  = "cache_for"
+	CacheFor  = "cache_ttl"
 )
 
 // LookupFields are the options that every connector with a lookup has.
 var LookupFields = []Field{
 	{Name: CacheRows, Also: []string{"lookup.partial-cache.max-rows", "lookup.cache.max-rows"}, Type: Number, Role: RoleTuning, Default: "10000",
 		Doc: "The maximum number of lookup results that each task caches in a lookup join (FOR SYSTEM_TIME AS OF PROCTIME()). Set it to 0 to disable the cache."},
-	{Name: CacheFor, Renamed: "cache_ttl", Also: []string{"lookup.partial-cache.expire-after-write", "lookup.cache.ttl"}, Type: Duration, Role: RoleTuning, Default: "10s", Doc: "How long a lookup result is cached."},
+	{Name: CacheFor, Also: []string{"lookup.partial-cache.expire-after-write", "lookup.cache.ttl"}, Type: Duration, Role: RoleTuning, Default: "10s", Doc: "How long a lookup result is cached."},
 }
 
 // SourceKind describes a connector's source.

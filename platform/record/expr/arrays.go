@@ -79,7 +79,7 @@ func bindWithElement(b *binding) (sqltype.Type, error) {
 	if !ok || common.Kind != elem.Kind && !elem.Kind.Text() && !elem.Kind.Blob() {
 		return t, fmt.Errorf("%s: an array of %s cannot contain %s", b.name, elem.Plain(), value.Plain())
 	}
-	t.Elem = new(b.coercion.Widened(b.name, elem, b.args[1]))
+	t.Elem = new(b.coercion.Widened(elem, b.args[1]))
 	return t, b.castCollection(t, *t.Elem)
 }
 
@@ -139,7 +139,7 @@ func slice(_ *Eval, u *unit, i int32, a []*Vector) {
 	}
 	from, to := max(1, place(a[1].Ints[i])), n
 	if len(a) == 3 {
-		if to = place(a[2].Ints[i]); to == 0 || to < 0 && !u.node.Corrected { // Flink treats position 0 as 1
+		if to = place(a[2].Ints[i]); to == 0 { // Flink treats position 0 as 1
 			to = 1
 		}
 		to = min(to, n)
@@ -158,7 +158,7 @@ func sorted(_ *Eval, u *unit, i int32, a []*Vector) {
 	}
 	out := slices.Clone(a[0].Items[i].Parts)
 	slices.SortStableFunc(out, func(x, y Constant) int {
-		order := u.order(u.node.Type.Elem, &x, &y)
+		order := sqlvalue.Compare(u.node.Type.Elem, &x, &y)
 		if x.Null != y.Null {
 			if nullsFirst {
 				return -order
@@ -177,7 +177,7 @@ func extremeOf(sign int) rowKernel {
 	return func(e *Eval, u *unit, i int32, a []*Vector) {
 		best := Constant{Null: true}
 		for _, v := range a[0].Items[i].Parts {
-			if !v.Null && (best.Null || sign*u.order(&u.node.Type, &v, &best) > 0) {
+			if !v.Null && (best.Null || sign*sqlvalue.Compare(&u.node.Type, &v, &best) > 0) {
 				best = v
 			}
 		}

@@ -271,7 +271,7 @@ func toReal(u *unit, from, to sqltype.Type, a *Vector, i int32) (float64, bool) 
 			bits = 32
 		}
 		v, ok := parseReal(a.Texts[i], bits)
-		if !u.node.Corrected || u.args[0].node.Op == OpConstant { // in Flink, a constant has no sign either
+		if u.args[0].node.Op == OpConstant { // in Flink, a constant has no sign either
 			v = sqlvalue.CanonicalFloat(v)
 		}
 		return v, ok
@@ -281,7 +281,7 @@ func toReal(u *unit, from, to sqltype.Type, a *Vector, i int32) (float64, bool) 
 		return a.Reals[i], true
 	case from.Kind == sqltype.Boolean:
 		return float64(truth(a.Bools[i])), true
-	case to.Kind == sqltype.Float && u.node.Corrected:
+	case to.Kind == sqltype.Float:
 		return float64(float32(a.Ints[i])), true
 	}
 	return float64(a.Ints[i]), true
@@ -290,12 +290,8 @@ func toReal(u *unit, from, to sqltype.Type, a *Vector, i int32) (float64, bool) 
 func toWide(u *unit, from, to sqltype.Type, a *Vector, i int32) (int128.Int, bool) {
 	switch {
 	case from.Kind.Text():
-		s, ok := strings.TrimSpace(a.Texts[i]), true
-		if !u.node.Corrected {
-			s, ok = uncorrectedDecimal(s, to.Scale)
-		}
-		v, problem := sqlvalue.RoundDecimal([]byte(s), to.Precision, to.Scale)
-		return v, ok && problem == ""
+		v, problem := sqlvalue.RoundDecimal([]byte(strings.TrimSpace(a.Texts[i])), to.Precision, to.Scale)
+		return v, problem == ""
 	case from.Kind.Approximate():
 		v, problem := sqlvalue.RoundFloat(a.Reals[i], to.Precision, to.Scale)
 		return v, problem == ""
@@ -357,4 +353,9 @@ func textToInt(u *unit, to sqltype.Type, s string) (int64, bool) {
 	}
 	v, ok := parseWhole(s)
 	return v, ok && sqlvalue.FitsInt(v, to.Kind)
+}
+
+// IsCast reports whether the node is a cast.
+func (n *Node) IsCast() bool {
+	return n.Op == OpCall && (n.Name == castName || n.Name == tryCastName || n.Name == CheckedCast)
 }

@@ -11,10 +11,6 @@ import (
 // Coercion controls the implicit casts of a function's arguments.
 type Coercion struct {
 	Zone string // the session time zone
-	// Lossless avoids implicit casts that change a value. It is not set in plan version 1, whose plans must not change.
-	Lossless bool
-	// Corrected applies the corrections of plan version 3. See Correct.
-	Corrected bool
 	// Strict sets Node.Strict where it has an effect.
 	Strict bool
 	// Warn, if set, is called for each implicit cast that can change a value, and for patterns that cannot work as written.
@@ -66,7 +62,7 @@ const CheckedCast = "CHECKED CAST"
 // Convert casts an input of an operation to the common type of all its inputs.
 func (c Coercion) Convert(operation string, n *Node, common sqltype.Type) (*Node, error) {
 	from, name := n.Type, castName
-	if exact := from.AsDecimal(); c.Lossless && common.Kind == sqltype.Decimal && exact.Kind == sqltype.Decimal && exact.Precision-exact.Scale > common.Precision-common.Scale {
+	if exact := from.AsDecimal(); common.Kind == sqltype.Decimal && exact.Kind == sqltype.Decimal && exact.Precision-exact.Scale > common.Precision-common.Scale {
 		name = CheckedCast
 	}
 	if c.Warn != nil && rounds(from, common) {
@@ -76,12 +72,12 @@ func (c Coercion) Convert(operation string, n *Node, common sqltype.Type) (*Node
 	return c.cast(n, common.Or(from.Nullable), name)
 }
 
-// Cast is the function Cast with the zone and the corrections of c.
+// Cast is the function Cast with the zone of c.
 func (c Coercion) Cast(n *Node, to sqltype.Type) (*Node, error) {
 	return c.cast(n, to.Or(to.Nullable || n.Type.Nullable), castName)
 }
 
-// TryCast is the function TryCast with the zone and the corrections of c.
+// TryCast is the function TryCast with the zone of c.
 func (c Coercion) TryCast(n *Node, to sqltype.Type) (*Node, error) {
 	return c.cast(n, to.Null(), tryCastName)
 }
@@ -100,7 +96,7 @@ func rounds(from, to sqltype.Type) bool {
 
 // Widened returns the type for a value that is compared with values of type t, or is added to them. That is t, unless a
 // cast to t could change the value and t is not a floating-point type.
-func (c Coercion) Widened(operation string, t sqltype.Type, value *Node) sqltype.Type {
+func (c Coercion) Widened(t sqltype.Type, value *Node) sqltype.Type {
 	common, ok := sqltype.Common(t, value.Type)
 	if widest, exceeds := exceedsDecimal(t, value.Type); exceeds {
 		common = widest
@@ -108,17 +104,7 @@ func (c Coercion) Widened(operation string, t sqltype.Type, value *Node) sqltype
 	if !ok || t.Kind.Approximate() || common.Plain() == t.Plain() || survivesCast(value, t, common) {
 		return t
 	}
-	if c.Lossless {
-		return common.Or(t.Nullable)
-	}
-	c.warnOfVersion1(fmt.Sprintf("%s converts %s to %s, which can change the value", operation, value.Type.Plain(), t.Plain()))
-	return t
-}
-
-func (c Coercion) warnOfVersion1(message string) {
-	if c.Warn != nil {
-		c.Warn("in plan version 1, "+message, "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan")
-	}
+	return common.Or(t.Nullable)
 }
 
 // survivesCast reports whether a value is a constant that a cast to t does not change. The common type holds both.
@@ -158,4 +144,14 @@ func returnsUndeclaredNull(n *Node) bool {
 	}
 	value, constant := Fold(&probe)
 	return !constant || value.IsNull()
+}
+
+// Correct returns n in the form that c requires: with Strict set where it has an effect, and with clock arithmetic that
+// cannot wrap around.
+func (c Coercion) Correct(n *Node) *Node {
+	if n = n.widenedComparison(); c.Strict && !n.Strict && n.hasStrictForm() {
+		strict := *n
+		strict.Strict, n = true, &strict
+	}
+	return n
 }

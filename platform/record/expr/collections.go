@@ -274,7 +274,7 @@ func bindItem(b *binding) (sqltype.Type, error) {
 		if _, ok := sqltype.Common(*t.Key, b.args[1].Type); !ok {
 			return t, fmt.Errorf("the keys of %s cannot be compared with %s", t.Plain(), b.args[1].Type.Plain())
 		}
-		t.Key = new(b.coercion.Widened("a map subscript", *t.Key, b.args[1]))
+		t.Key = new(b.coercion.Widened(*t.Key, b.args[1]))
 		return t.Elem.Null(), b.castCollection(t, *t.Key)
 	case sqltype.Variant:
 		if index := b.args[1].Type; !index.Kind.Integer() && !index.Kind.Text() {
@@ -299,7 +299,7 @@ func itemAt(e *Eval, u *unit, i int32, a []*Vector) {
 	}
 	key := a[1].item(u.args[1].storage, i)
 	for n := 0; n < len(parts); n += 2 {
-		if sqlvalue.Equal(u.keyType(&u.args[1].node.Type), &parts[n], &key) {
+		if sqlvalue.Equal(&u.args[1].node.Type, &parts[n], &key) {
 			u.give(e, i, &parts[n+1])
 			return
 		}

@@ -125,7 +125,7 @@ func distinct(want bool) kernel {
 				equal = nullA && nullB
 			case u.args[0].storage == inReals:
 				equal = sqlvalue.CompareFloats(a.Reals[i], b.Reals[i]) == 0
-			case u.node.Corrected:
+			case u.args[0].node.Type.Kind.Nested():
 				equal = sqlvalue.NotDistinct(&u.args[0].node.Type, &a.Items[i], &b.Items[i])
 			}
 			u.out.Bools[i] = equal != want

@@ -41,7 +41,7 @@ type binding struct {
 
 // Call binds a function to its arguments. It inserts implicit casts and infers the result type.
 func Call(name string, zone string, args ...*Node) (*Node, error) {
-	return Coercion{Zone: zone, Lossless: true}.Call(name, args...)
+	return Coercion{Zone: zone}.Call(name, args...)
 }
 
 // Call binds a function to its arguments.
@@ -69,13 +69,10 @@ func (c Coercion) Call(name string, args ...*Node) (*Node, error) {
 	if b.used {
 		n.Zone = c.Zone
 	}
-	switch {
-	case strings.HasPrefix(n.Name, "REGEXP"):
+	if strings.HasPrefix(n.Name, "REGEXP") {
 		c.warnIfInvalid(n.Name, n.Args[1])
-	case n.Name == "JSON_VALUE", n.Name == "JSON_QUERY", n.Name == "JSON_EXISTS":
-		c.warnIfInexact(n.Args[1])
 	}
-	if c.Lossless && !t.Nullable {
+	if !t.Nullable {
 		n.Type.Nullable = returnsUndeclaredNull(n)
 	}
 	for i, a := range n.Args { // binding adds casts
@@ -130,7 +127,7 @@ func (b *binding) want(i int, t sqltype.Type) error {
 	if !fits {
 		return fmt.Errorf("argument %d of %s has type %s, expected %s; add a CAST", i+1, b.name, a.Type.Plain(), t.Plain())
 	}
-	if t.Kind == sqltype.Int && b.coercion.Lossless && !strings.HasPrefix(b.name, "RAND") { // a seed can wrap around
+	if t.Kind == sqltype.Int && !strings.HasPrefix(b.name, "RAND") { // a seed can wrap around
 		a = clamped(a)
 	}
 	n, err := Cast(a, t.Or(a.Type.Nullable), b.zone)

@@ -101,8 +101,8 @@ func preparePath(u *unit) error {
 	if err != nil {
 		return err
 	}
-	if u.node.Corrected {
-		p.exactText = u.args[1].node.Value.Text
+	if text := u.args[1].node.Value.Text; pathFilter.MatchString(text) {
+		p.exactText = text
 	}
 	at := &atPath{path: p, onEmpty: "NULL", onError: "NULL"}
 	if len(u.args) > 2 {

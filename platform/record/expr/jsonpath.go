@@ -61,8 +61,6 @@ func parsePath(s string) (*path, error) {
 var (
 	// nameOrBrackets matches a name after one or two dots, or a selector in brackets.
 	nameOrBrackets = lazyregexp.New(`\.\.?[^.\[\]()*'"\\\s]+|\[(?:'[^']*'|"[^"]*"|[^\]])*\]`)
-	// longInteger matches a comparison with an integer that a float64 may not represent exactly.
-	longInteger = lazyregexp.New(`[=<>]\s*-?\d{16}|\d{16}\s*[=<>!]`)
 )
 
 // quoteNames puts the names of a path in brackets. Flink accepts names such as user-agent and @timestamp without them.
@@ -76,13 +74,6 @@ func quoteNames(path string) string {
 		}
 		return "['" + s[1:] + "']"
 	})
-}
-
-// warnIfInexact warns about a constant path whose filter cannot distinguish neighboring integers.
-func (c Coercion) warnIfInexact(path *Node) {
-	if c.Warn != nil && !c.Corrected && path.Op == OpConstant && longInteger.MatchString(path.Value.Text) {
-		c.Warn("a JSON path filter compares numbers as DOUBLE, so it can confuse integers with 16 or more digits", "extract the value, and compare it in SQL")
-	}
 }
 
 func definiteStep(s *spec.Segment) (step, bool) {

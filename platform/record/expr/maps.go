@@ -36,9 +36,8 @@ func bindMap(b *binding) (sqltype.Type, error) {
 
 // setEntry adds an entry to the parts of the unit's map, or replaces its value.
 func (u *unit) setEntry(entries []Constant, key, value Constant) []Constant {
-	keys := u.keyType(u.node.Type.Key)
 	for i := 0; i < len(entries); i += 2 {
-		if sqlvalue.Equal(keys, &entries[i], &key) {
+		if sqlvalue.Equal(u.node.Type.Key, &entries[i], &key) {
 			entries[i+1] = value
 			return entries
 		}

@@ -37,8 +37,6 @@ type Node struct {
 	Site int `json:"-"`
 	// CopyOf is the same positive number for the copies of a volatile call in a program, which share one value per row.
 	CopyOf int `json:"copy_of,omitempty"`
-	// Corrected is set for a call whose result was wrong for some arguments before plan version 3. See corrections.go.
-	Corrected bool `json:"corrected,omitempty"`
 	// Strict is set for a call that fails its row on an overflow or an invalid date. See strict.go.
 	Strict bool `json:"strict,omitempty"`
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
 
 var boolean = sqltype.Of(sqltype.Boolean)
@@ -141,9 +142,7 @@ func bindSigned(b *binding) (sqltype.Type, error) {
 
 func bindComparison(b *binding) (sqltype.Type, error) {
 	x, y := b.args[0].Type, b.args[1].Type
-	if b.coercion.Lossless {
-		alignScales(b.args)
-	}
+	alignScales(b.args)
 	for i, a := range b.args { // as in Flink, a string is converted to the date or time that it is compared with
 		if to := b.args[1-i].Type; a.Type.Kind.Text() && a.Op != OpConstant && to.Kind.Temporal() {
 			if to.Kind != sqltype.Date {
@@ -271,7 +270,7 @@ func extreme(sign int) kernel {
 	return byRow(func(_ *Eval, u *unit, i int32, args []*Vector) {
 		best := args[0].item(u.storage, i)
 		for _, a := range args[1:] {
-			if v := a.item(u.storage, i); u.order(&u.node.Type, &v, &best)*sign > 0 {
+			if v := a.item(u.storage, i); sqlvalue.Compare(&u.node.Type, &v, &best)*sign > 0 {
 				best = v
 			}
 		}

@@ -297,13 +297,9 @@ func instantOf(e *Eval, u *unit, i int32, a []*Vector) {
 
 // keepFractionalSeconds converts floating-point epoch seconds to milliseconds.
 func (b *binding) keepFractionalSeconds() (err error) {
-	switch {
-	case len(b.args) != 2 || !b.args[0].Type.Kind.Approximate() || b.args[1].Op != OpConstant || b.args[1].Value.Int != 0:
-	case b.coercion.Lossless:
+	if len(b.args) == 2 && b.args[0].Type.Kind.Approximate() && b.args[1].Op == OpConstant && b.args[1].Value.Int == 0 {
 		b.args[0], err = Call("*", b.zone, Literal(double, Constant{Real: 1000}), b.args[0])
 		b.args[1] = Integer(3)
-	default:
-		b.coercion.warnOfVersion1(b.name + " drops fractional seconds")
 	}
 	return err
 }

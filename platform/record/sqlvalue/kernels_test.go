@@ -252,7 +252,7 @@ func checkExtremes(t *testing.T, c *column) {
 			"ARRAY_SORT":                   evaluate(must(latest.Call("ITEM", sorted, expr.Integer(1))), pairs),
 		}
 		if c.typ.Kind.Approximate() {
-			call := aggfunc.Call{Fn: "PERCENTILE", Fractions: []float64{float64(1+sign) / 2}, Type: sqltype.Of(sqltype.Double).Null(), Corrected: true}
+			call := aggfunc.Call{Fn: "PERCENTILE", Fractions: []float64{float64(1+sign) / 2}, Type: sqltype.Of(sqltype.Double).Null()}
 			kernels[call.Fn] = c.aggregate(t, call, false)
 		}
 		for name, results := range kernels {

@@ -207,8 +207,8 @@ func (c *column) product(t *testing.T) *batch.Batch {
 	return c.batchOf(t, rows)
 }
 
-// latest binds calls as the latest plan version does.
-var latest = expr.Coercion{Zone: "UTC", Lossless: true, Corrected: true}
+// latest binds calls as the planner does.
+var latest = expr.Coercion{Zone: "UTC"}
 
 func must[T any](v T, err error) T {
 	if err != nil {

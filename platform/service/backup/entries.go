@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/backup/archive"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -108,12 +109,13 @@ const secretsHint = "start the server with the key file of the cluster that was 
 
 func (p *plan) table(t *archive.Table) {
 	old, ok := p.view.Definition(t.Namespace, t.Kind, t.Name)
+	statement := migrate.Definition(t.Statement, t.Format)
 	switch {
 	case !ok:
 		p.add(cmp.Or(t.Kind, "table"), t.Namespace, t.Name, doneMade, step{command: func() catalog.Command {
-			return &catalog.DefineTables{At: p.now(), Namespace: t.Namespace, Tables: []catalog.TableChange{{Name: t.Name, Kind: t.Kind, View: t.View, Statement: t.Statement}}}
+			return &catalog.DefineTables{At: p.now(), Namespace: t.Namespace, Tables: []catalog.TableChange{{Name: t.Name, Kind: t.Kind, View: t.View, Statement: statement}}}
 		}})
-	case old.Statement != t.Statement || old.View != t.View:
+	case old.Statement != statement || old.View != t.View:
 		p.clash(cmp.Or(t.Kind, "table"), catalog.Key(t.Namespace, t.Name), "its statement differs")
 	default:
 		p.add(cmp.Or(t.Kind, "table"), t.Namespace, t.Name, doneThere, step{})

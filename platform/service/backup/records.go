@@ -42,7 +42,7 @@ func (t *savepointSet) records() (*archive.Catalog, []*catalog.Savepoint) {
 		out.Modules = append(out.Modules, r)
 	}
 	for t := range view.Tables(only) {
-		out.Tables = append(out.Tables, archive.Table{Namespace: t.Namespace, Name: t.Name, Kind: t.Kind, View: t.View, Statement: t.Statement})
+		out.Tables = append(out.Tables, archive.Table{Namespace: t.Namespace, Name: t.Name, Kind: t.Kind, View: t.View, Statement: t.Statement, Format: t.Format})
 	}
 	for p := range view.Topics(only) {
 		out.Topics = append(out.Topics, archive.Topic{

@@ -8,6 +8,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/chunkstream"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/backup/archive"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -118,7 +119,7 @@ func (r *restoring) read(ctx context.Context, in io.Reader) error {
 func (r *restoring) object(ctx context.Context, kind archive.Kind, d catalog.Digest, b []byte) error {
 	switch kind {
 	case archive.Graphs:
-		g, err := jobgraph.Decode(b)
+		g, err := migrate.DecodeGraph(b)
 		if err == nil {
 			err = g.Validate()
 		}

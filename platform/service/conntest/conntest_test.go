@@ -73,8 +73,8 @@ func TestConnectionTestsWriteNothing(t *testing.T) {
 		{operatorOf(t, "missing", source.Kind, "file", map[string]any{"path": filepath.Join(dir, "none")}), "", "no such file", 0},
 		{operatorOf(t, "folder", sink.Kind, "file", map[string]any{"path": out}), "the directory will be created", "", 0},
 		{operatorOf(t, "no-folder", sink.Kind, "file", map[string]any{"path": good + "/x/"}), "", "not a directory", 0},
-		{operatorOf(t, "list", source.Kind, "http", map[string]any{"url": list.URL, "every": "1h"}), "2 records were read", "", 2},
-		{operatorOf(t, "away", source.Kind, "http", map[string]any{"url": away.URL, "every": "1h"}), "", "connection refused", 0},
+		{operatorOf(t, "list", source.Kind, "http", map[string]any{"url": list.URL, "poll_interval": "1h"}), "2 records were read", "", 2},
+		{operatorOf(t, "away", source.Kind, "http", map[string]any{"url": away.URL, "poll_interval": "1h"}), "", "connection refused", 0},
 		{operatorOf(t, "web", sink.Kind, "http", map[string]any{"url": web.URL, "token": "right"}), "is reachable", "", 0},
 		{operatorOf(t, "stranger", sink.Kind, "http", map[string]any{"url": web.URL, "token": "wrong"}), "", "rejected the token or headers", 0},
 	} {

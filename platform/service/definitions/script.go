@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
-	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -116,7 +115,7 @@ func (s *stored) kind() string {
 }
 
 func (s Inventory) storedScript(ctx context.Context, p *catalog.Pipeline) (*stored, error) {
-	text, err := s.Pipelines.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
+	text, err := s.Pipelines.StoredText(ctx, p.Current.Graph, p.Current.Spec)
 	if err != nil {
 		return nil, fmt.Errorf("read the script of pipeline %s: %w", p.Name, err)
 	}

@@ -3,6 +3,7 @@
 package pipelines
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -21,6 +22,7 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/diagnose"
@@ -319,7 +321,24 @@ func (s *Service) StoredGraph(ctx context.Context, d catalog.Digest) (*jobgraph.
 	if err != nil {
 		return nil, err
 	}
-	return jobgraph.Decode(b)
+	return migrate.DecodeGraph(b)
+}
+
+// StoredText reads a revision's file, and migrates it if necessary.
+func (s *Service) StoredText(ctx context.Context, graph, spec catalog.Digest) ([]byte, error) {
+	text, err := s.ReadObject(ctx, objects.File(spec), spec)
+	if err != nil {
+		return nil, err
+	}
+	migrated := migrate.Text(text)
+	if bytes.Equal(migrated, text) {
+		return text, nil
+	}
+	g, err := s.StoredGraph(ctx, graph)
+	if err != nil || !migrate.IsFormer(g) {
+		return text, err
+	}
+	return migrated, nil
 }
 
 // EncodedGraph reads a revision's graph without decoding it.

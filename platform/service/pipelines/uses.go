@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/legacy"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -32,8 +32,9 @@ type Uses struct {
 	upserts              []string // the topics in Writes that receive upserts
 	// NotBackfilled is set if an operator was changed without a backfill.
 	NotBackfilled bool
-	// KnownFaults is the result of legacy.KnownFaults. Only UsesOf sets it.
-	KnownFaults string
+	// Former and Faults are the results of migrate.IsFormer and migrate.Faults. Only UsesOf sets them.
+	Former bool
+	Faults error
 }
 
 // Source is a source operator.
@@ -88,7 +89,7 @@ func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error)
 		return u, err
 	}
 	u = GraphUses(g)
-	u.types, u.KnownFaults = FunctionTypes(g), legacy.KnownFaults(g)
+	u.types, u.Former, u.Faults = FunctionTypes(g), migrate.IsFormer(g), migrate.Faults(g)
 	if u.ViewReads, err = ViewReadsOf(g); err != nil {
 		return u, err
 	}

@@ -321,7 +321,4 @@ func (t *tables) Names() []string {
 	return names
 }
 
-// Renewed returns true, so that invalid rows become dead letters, which the query classifies.
-func (*tables) Renewed() bool { return true }
-
 func joined(parts []string) string { return strings.Join(parts, ", ") }

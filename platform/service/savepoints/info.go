@@ -14,6 +14,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -39,7 +40,7 @@ func (s *Service) Info(ctx context.Context, r *weirv1.GetSavepointRequest) (*wei
 	if err != nil {
 		return nil, err
 	}
-	graph, err := jobgraph.Decode(encoded)
+	graph, err := migrate.DecodeGraph(encoded)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the graph of savepoint %s: %w", sp.ID, err)
 	}
@@ -47,7 +48,7 @@ func (s *Service) Info(ctx context.Context, r *weirv1.GetSavepointRequest) (*wei
 	if err != nil {
 		return nil, err
 	}
-	out := &weirv1.GetSavepointResponse{Savepoint: s.message(s.options.Node.View(), sp), File: string(file)}
+	out := &weirv1.GetSavepointResponse{Savepoint: s.message(s.options.Node.View(), sp), File: string(migrate.TextOf(graph, file))}
 	for i := range m.Operators {
 		o, err := s.operator(ctx, m, &m.Operators[i], graph)
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -123,7 +124,7 @@ func (s *Service) graph(ctx context.Context, d catalog.Digest) (*jobgraph.Graph,
 	if err != nil {
 		return nil, err
 	}
-	return jobgraph.Decode(b)
+	return migrate.DecodeGraph(b)
 }
 
 // stateOf describes the keyed state and the sources of a graph.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // Staged is a savepoint whose files are here and verified, and which the catalog does not know yet.
@@ -108,7 +108,7 @@ func (c *contents) relocate(uid string) (*snapshot.Manifest, error) {
 
 // check holds the parts of an archive against each other.
 func (c *contents) check() error {
-	graph, err := jobgraph.Decode(c.graph)
+	graph, err := migrate.DecodeGraph(c.graph)
 	if err == nil {
 		err = graph.Validate()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -27,7 +28,7 @@ func Unpack(ctx context.Context, blobs blob.Store, in io.Reader) (*Unpacked, err
 	if err != nil {
 		return nil, err
 	}
-	graph, err := jobgraph.Decode(staged.contents.graph)
+	graph, err := migrate.DecodeGraph(staged.contents.graph)
 	return &Unpacked{Graph: graph, Manifest: staged.manifest, Blobs: blobs, contents: staged.contents}, err
 }
 

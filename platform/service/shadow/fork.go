@@ -9,6 +9,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -55,7 +56,7 @@ func loadCut(ctx context.Context, blobs blob.Store, sp *catalog.Savepoint) (*cut
 		err = fmt.Errorf("job graph %s: %w", sp.Graph.Short(), catalog.ErrDamaged)
 	}
 	if err == nil {
-		c.graph, err = jobgraph.Decode(encoded)
+		c.graph, err = migrate.DecodeGraph(encoded)
 	}
 	if at := c.checkpoint(); err == nil {
 		c.manifest, err = snapshot.ReadManifest(ctx, blobs, at.Manifest, at.Digest)

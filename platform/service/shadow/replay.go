@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 	"github.com/weirstream/weir/platform/engine/runtime"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
@@ -130,7 +131,7 @@ func (p *replay) newState(o *jobgraph.Operator, groups runtime.Groups) (state.Ba
 		return nil, err
 	}
 	backend.Advance(p.clock.Load())
-	if err := snapshot.Restore(r.ctx, r.worker.Blobs, r.fork.manifest, o.ID, all, backend); err != nil {
+	if err := migrate.Restore(r.ctx, r.worker.Blobs, r.fork.manifest, o, all, backend); err != nil {
 		return nil, errors.Join(err, backend.Close())
 	}
 	return backend, nil

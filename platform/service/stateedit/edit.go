@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/migrate"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -179,8 +180,10 @@ func (e *Edit) Apply(ctx context.Context) error {
 		return errors.New("the query returned no rows")
 	}
 	g, m := e.savepoint.Graph, e.savepoint.Manifest
-	g.EditedState = true
-	g.Version = max(g.Version, g.Lowest())
+	if err := migrate.CheckConverted(e.operator, m); err != nil {
+		return err
+	}
+	g.EditedState, g.Version = true, jobgraph.FormatVersion
 	var segments []snapshot.SegmentRef
 	for p := range partitionCount {
 		entries, err := e.rows.read(p, e.options.State)

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/key"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/record/format/keytext"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -183,6 +184,11 @@ func (s *Service) scan(ctx context.Context, t *target) (*scan, error) {
 	}
 	t.operator = resolveOperator(src.graph, t.operator)
 	src.origin.Operator = t.operator
+	if _, o, ok := src.graph.Operator(t.operator); ok {
+		if err := migrate.CheckConverted(o, src.manifest); err != nil {
+			return nil, err
+		}
+	}
 	sh, err := s.shapesOf(ctx, src.graph, t)
 	if err != nil {
 		return nil, err

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/runtime"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/modules"
@@ -185,7 +186,7 @@ func (s *Service) graph(ctx context.Context, d catalog.Digest) (*jobgraph.Graph,
 	if err != nil {
 		return nil, fmt.Errorf("cannot read job graph %s: %w: %w", d.Short(), err, catalog.ErrDamaged)
 	}
-	return jobgraph.Decode(b)
+	return migrate.DecodeGraph(b)
 }
 
 // meant suggests the nearest of some names; empty if none is near.

@@ -45,7 +45,7 @@ func topicOf(o *jobgraph.Operator) string {
 	return name[strings.IndexByte(name, '/')+1:]
 }
 
-// newPipeline derives the readers and writers of a job graph of any plan version.
+// newPipeline derives the readers and writers of a job graph.
 func newPipeline(current *catalog.Pipeline, g *jobgraph.Graph) *pipeline {
 	p, plan := &pipeline{Pipeline: current, graph: current.Current.Graph, readers: map[string]*reader{}}, physical.LoadPlan(g)
 	for o, c := range physical.Nodes[source.Config](g) {

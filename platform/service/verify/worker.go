@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -261,6 +262,9 @@ func (e *execution) copyView(n *physical.Node, into *spool) error {
 func (e *execution) readState(n *physical.Node, visit func(state.Entry) error) error {
 	if e.manifest.Operator(n.Stored.ID) == nil {
 		return nil
+	}
+	if err := migrate.CheckConverted(n.Stored, e.manifest); err != nil {
+		return err
 	}
 	reader, err := snapshot.OpenReader(e.ctx, e.Blobs, e.manifest, n.Stored.ID, snapshot.AllGroups())
 	if err != nil {

@@ -50,6 +50,13 @@ func BuildManifest(prev *Manifest, meta Meta, parts []*Part) (*Manifest, error) 
 			}
 		}
 	}
+	for _, p := range parts {
+		for _, po := range p.Operators {
+			if o := operators[po.Operator]; o != nil && slices.ContainsFunc(po.Items, isConverted) && !prev.Converted(po.Operator) {
+				o.Segments = nil
+			}
+		}
+	}
 	if err := addParts(operators, parts); err != nil {
 		return nil, fmt.Errorf("cannot build the manifest for checkpoint %d: %w", meta.Checkpoint, err)
 	}
@@ -64,6 +71,11 @@ func BuildManifest(prev *Manifest, meta Meta, parts []*Part) (*Manifest, error) 
 	}
 	return m, nil
 }
+
+// Converted reports whether the state of an operator has the mark KindConverted.
+func (m *Manifest) Converted(operator string) bool { return len(m.Items(operator, KindConverted)) > 0 }
+
+func isConverted(item ItemRef) bool { return item.Kind == KindConverted }
 
 type taskAttempt struct {
 	operator string

@@ -96,4 +96,7 @@ const (
 	KindPendingMarks = "pending-marks"
 	// KindCompaction protects the objects of an unfinished compaction; see CompactionItem.
 	KindCompaction = "compaction"
+	// KindConverted marks the state of an operator whose layout has been converted. The first parts that have it contain all
+	// of that state, and replace the earlier segments.
+	KindConverted = "converted"
 )

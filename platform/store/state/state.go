@@ -86,7 +86,7 @@ const (
 	MaxValueBytes    = 1 << 20
 	MaxKeyBytes      = 2*MaxValueBytes + 64<<10 // a zero byte takes two bytes in a key
 	MaxEntryKeyBytes = MaxKeyBytes
-	// NarrowKeyBytes is the limit of both kinds of keys for Wasm functions, and in plan versions 1 and 2.
+	// NarrowKeyBytes is the limit of both kinds of keys for Wasm functions, and the value of jobgraph.Graph.KeyLimit.
 	NarrowKeyBytes = 4096
 )
 

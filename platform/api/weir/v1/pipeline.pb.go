@@ -661,7 +661,7 @@ type ApplyPipelineRequest struct {
 	Backfill bool `protobuf:"varint,8,opt,name=backfill,proto3" json:"backfill,omitempty"`
 	// The share of keys that run the new code, in units of 0.01%. Other keys keep the current code. 0 means all keys.
 	Canary uint32 `protobuf:"varint,9,opt,name=canary,proto3" json:"canary,omitempty"`
-	Replan bool   `protobuf:"varint,10,opt,name=replan,proto3" json:"replan,omitempty"` // Move a SQL pipeline to the latest plan version.
+	Replan bool   `protobuf:"varint,10,opt,name=replan,proto3" json:"replan,omitempty"` // Compile the file again even if it is unchanged.
 	// The versions to use instead of the latest ones, as sha256:HEX by module name. A client that pushes modules sets
 	// this field, because another client can push a module with the same name before the pipeline is applied.
 	ModuleVersions map[string]string `protobuf:"bytes,11,rep,name=module_versions,json=moduleVersions,proto3" json:"module_versions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/fileaggregate"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
@@ -17,11 +18,10 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/filejoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
-	"github.com/weirstream/weir/platform/engine/operator/legacy/aggregate"
-	"github.com/weirstream/weir/platform/engine/operator/legacy/join"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/externalsort"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
@@ -110,18 +110,18 @@ var descriptors = []Descriptor{
 		Config: reflect.TypeFor[project.Config](),
 	},
 	{
-		Kind: aggregate.Kind, Description: "Aggregates rows by key", Paged: true,
+		Kind: fileaggregate.Kind, Description: "Aggregates rows by key", Paged: true,
 		CombinesRows: true,
 		facts:        deterministic,
-		Origin:       PipelineFile, Plan: native.Typed(aggregate.Plan), New: plain(aggregate.New),
-		Config: reflect.TypeFor[aggregate.Config](),
+		Origin:       PipelineFile, Plan: native.Typed(fileaggregate.Plan),
+		Config: reflect.TypeFor[fileaggregate.Config](),
 	},
 	{
-		Kind: join.Kind, Description: "Joins two inputs by key", EventTime: true, Paged: true,
+		Kind: filejoin.Kind, Description: "Joins two inputs by key", EventTime: true, Paged: true,
 		CombinesRows: true,
 		facts:        deterministic,
-		Origin:       PipelineFile, Plan: native.Typed(join.Plan), New: plain(join.New),
-		Config: reflect.TypeFor[join.Config](),
+		Origin:       PipelineFile, Plan: native.Typed(filejoin.Plan),
+		Config: reflect.TypeFor[filejoin.Config](),
 	},
 
 	{

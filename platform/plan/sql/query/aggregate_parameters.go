@@ -31,12 +31,8 @@ func parameters(call *Call, c *syntax.Call, fn string, bind func(syntax.Expr) *e
 
 // checkRespectNulls rejects RESPECT NULLS for the functions that always skip NULL.
 func (b *Binder) checkRespectNulls(c *syntax.Call, fn string, argument sqltype.Type) {
-	switch {
-	case !c.RespectNulls || !argument.Nullable || fn != "FIRST_VALUE" && fn != "LAST_VALUE":
-	case b.optimizes():
+	if c.RespectNulls && argument.Nullable && (fn == "FIRST_VALUE" || fn == "LAST_VALUE") {
 		fail(c, "apply "+fn+" to ARRAY[value], and select element [1] of the result", "%s does not support RESPECT NULLS", fn)
-	default:
-		b.warnOfVersion1(c, fn+" ignores RESPECT NULLS")
 	}
 }
 

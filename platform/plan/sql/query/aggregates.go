@@ -99,7 +99,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		call.Filter, operands = g.apart(filter), append(operands, filter)
 	}
 	if readsOnlyOuterColumns(operands) {
-		g.b.rejectUnlessVersion1(c, "compute the aggregate in a subquery in FROM, and reference its result",
+		fail(c, "compute the aggregate in a subquery in FROM, and reference its result",
 			"an aggregate function in a subquery cannot read only columns of the outer query, because it would aggregate the outer query")
 	}
 	text += "|" + call.Column + "|" + call.Filter
@@ -139,7 +139,7 @@ func (b *Binder) distinguishable(c *syntax.Call, fn string, argument *expr.Node)
 func (b *Binder) countsRows(args []syntax.Expr) bool {
 	star, ok := first(args).(*syntax.Star)
 	if ok && len(star.Table) > 0 && b.around != nil && b.around.Contains((*Relation).IsOuterJoin) { // other databases do not count the rows that the join adds
-		b.rejectUnlessVersion1(star, "use COUNT(*), or count a column of the table", "COUNT(table.*) is not supported with an outer join")
+		fail(star, "use COUNT(*), or count a column of the table", "COUNT(table.*) is not supported with an outer join")
 	}
 	return ok || len(args) == 0
 }
@@ -158,7 +158,7 @@ func ignoresNull(fn string) bool {
 // guardedByFilter makes the argument of an aggregate NULL for the rows that its FILTER excludes, if the argument can
 // fail for them. It applies to the functions that ignore NULL.
 func (g *groups) guardedByFilter(c *syntax.Call, fn string, argument *expr.Node) *expr.Node {
-	if !g.b.optimizes() || c.Filter == nil || c.Fold != nil || !ignoresNull(fn) || !CanFail(argument) {
+	if c.Filter == nil || c.Fold != nil || !ignoresNull(fn) || !CanFail(argument) {
 		return argument
 	}
 	filter := must(g.binder().Condition(c.Filter, "FILTER"))

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -38,8 +37,6 @@ type Options struct {
 	// MarksSubqueries maintains a condition on the current time in the query that computes it as a column. Otherwise the
 	// queries that use the column inline it, which requires less state but passes only some operations.
 	MarksSubqueries bool
-	// PlanVersion is the plan version of the script. Version 1 must keep producing the released plans.
-	PlanVersion planversion.Version
 	// Strict makes overflows and invalid dates row errors.
 	Strict bool
 	// Sharing selects the non-deterministic calls whose subplans are shared.
@@ -159,25 +156,6 @@ func (b *Binder) id(name string) string {
 	return out
 }
 
-// optimizes reports whether rules choose the keys and the kinds of joins. In plan version 1 the binder does.
-func (b *Binder) optimizes() bool { return b.Options.PlanVersion.Has(planversion.Optimizer) }
-
-// ReplanHint explains how to obtain the features of the latest plan version.
-const ReplanHint = "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan"
-
-// warnOfVersion1 reports an incorrect result that plan version 1 keeps, because a correction would discard state.
-func (b *Binder) warnOfVersion1(at syntax.Node, what string) {
-	b.Options.Warn(at, "in plan version 1, "+what, ReplanHint)
-}
-
-// rejectUnlessVersion1 rejects a query whose result would be incorrect. Plan version 1 accepts it with a warning.
-func (b *Binder) rejectUnlessVersion1(at syntax.Node, hint, message string) {
-	if b.optimizes() {
-		fail(at, hint, "%s", message)
-	}
-	b.Options.Warn(at, "in plan version 1, the result can be incorrect: "+message, hint)
-}
-
 func (b *Binder) zone() string {
 	if b.Options.Zone == "" {
 		return "UTC"
@@ -188,9 +166,8 @@ func (b *Binder) zone() string {
 // binder returns a binder for expressions over a scope.
 func (b *Binder) binder(s *scope) *scalar.Binder {
 	return &scalar.Binder{
-		Scope: s, Zone: b.zone(), Functions: b.value, Strict: b.Options.Strict, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
+		Scope: s, Zone: b.zone(), Functions: b.value, Strict: b.Options.Strict, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
 		Collate: b.collateCall,
-		Ignored: func(e *syntax.Error) { b.rejectUnlessVersion1(e.Span, e.Hint, e.Message) },
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/transform/rowkind"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -29,9 +28,6 @@ type conversion struct {
 
 func (b *Binder) conversion(t *syntax.TableCall, outer *scope, option string) *conversion {
 	name, parameters := t.Name.Text, []string{"input", "op", "op_mapping", option}
-	if !b.Options.PlanVersion.Has(planversion.RowKinds) {
-		fail(t.Name, ReplanHint, "%s requires plan version 3", name)
-	}
 	args := b.orderArguments(t, parameters...)
 	if len(args) == 0 || len(args) > len(parameters) || args[0] == nil || args[0].Table == nil {
 		fail(t, "the arguments are "+strings.Join(parameters, ", "), "%s requires a table, and takes up to three more arguments", name)
@@ -72,7 +68,7 @@ func (b *Binder) sortedByTime(in *Relation, names *scope, keys []string, order [
 	op := &Over{In: in, Keys: keys, Rows: true, Frame: Frame{Preceding: -1}}
 	for i, e := range order {
 		by := must(b.binder(names).Bind(e))
-		if by.Op != expr.OpColumn || in.Find(by.Name) == nil || i == 0 && !b.Options.Once && !in.OrderedByWatermark(by.Name, b.Options.PlanVersion) {
+		if by.Op != expr.OpColumn || in.Find(by.Name) == nil || i == 0 && !b.Options.Once && !in.OrderedByWatermark(by.Name) {
 			fail(e, "start with the column that has the WATERMARK", "ORDER BY in a table argument requires a time attribute, optionally followed by other columns")
 		}
 		op.Order = append(op.Order, Sort{Column: by.Name})

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -58,7 +57,7 @@ func (b *Binder) pull(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 		g := *op
 		g.Keys = slices.Clone(op.Keys)
 		switch single := len(op.Calls) == 1 && op.Calls[0].Fn == "SINGLE_VALUE"; {
-		case single && b.optimizes() && !uniquePerOuterRow(in, conditions) && b.canEnumerate(conditions):
+		case single && !uniquePerOuterRow(in, conditions) && b.canEnumerate(conditions):
 			// Several rows are an error only for the values that the enclosing query has.
 			in, conditions = b.joinEach(at, in, conditions)
 		case single || len(op.Keys) > 0 || op == b.sparse:
@@ -94,9 +93,6 @@ func (b *Binder) pull(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 		out.Op, out.Columns = &own, append(slices.Clone(in.Columns), r.Columns[len(op.In.Columns):]...)
 		return &out, conditions
 	case *TemporalFilter:
-		if !b.Options.PlanVersion.Has(planversion.ClockColumns) {
-			break
-		}
 		in, conditions := b.pull(at, op.In)
 		if len(conditions) == 0 {
 			return r, nil
@@ -140,10 +136,6 @@ func (b *Binder) passOn(at syntax.Node, in *Relation, columns []Column, values, 
 		}
 		hidden := *c
 		if hidden.Name = ""; i >= 0 {
-			if !b.optimizes() {
-				b.warnOfVersion1(at, "a correlated subquery omits the rows of any grouping set that does not include a column used in the correlation condition")
-				return
-			}
 			hidden.ID = b.id(id)
 			ids[id] = hidden.ID
 		}
@@ -161,16 +153,6 @@ func (b *Binder) pullRank(at syntax.Node, r *Relation, op *Rank) (*Relation, []*
 	in, conditions = b.ofEach(at, in, conditions)
 	own := *op
 	own.In = in
-	if !b.optimizes() {
-		if And(conditions...).Type.Nullable {
-			b.warnOfVersion1(at, "a correlated subquery with LIMIT treats two NULL keys as equal")
-		}
-		for i, c := range conditions {
-			same := *c
-			same.Name = "IS NOT DISTINCT FROM" // in Flink, NULL matches NULL here
-			conditions[i] = &same
-		}
-	}
 	need(conditions, func(id string) { own.Keys = append(own.Keys, id) })
 	out := *r
 	out.Columns, out.Op = in.Columns, &own
@@ -234,7 +216,7 @@ func (b *Binder) each(at syntax.Node, expressions []*expr.Node) *each {
 			var from *Column
 			switch id := strings.TrimPrefix(name, outerPrefix); {
 			case b.around == nil:
-			case isOuter(id) && b.optimizes(): // the enclosing query's own decorrelation supplies the value
+			case isOuter(id): // the enclosing query's own decorrelation supplies the value
 				from = &Column{ID: id, Type: column.Type}
 			default:
 				from = b.around.Find(id)
@@ -242,7 +224,7 @@ func (b *Binder) each(at syntax.Node, expressions []*expr.Node) *each {
 			if from == nil {
 				fail(at, "rewrite the subquery as a join", "a subquery with an aggregate can only reference the immediately enclosing query")
 			}
-			if from.Now && b.optimizes() { // the copy of the enclosing query would read the clock again
+			if from.Now { // the copy of the enclosing query would read the clock again
 				fail(at, "use CURRENT_TIMESTAMP instead", "this subquery cannot reference the processing-time attribute %s of the enclosing query", from.Name)
 			}
 			value, around := from.node(), expr.Column(name, from.Type)
@@ -277,7 +259,7 @@ func (e *each) of(expressions []*expr.Node) []*expr.Node { return renameAll(expr
 // value. If the conditions equate columns, those columns identify it. Otherwise the rows are joined with the outer
 // values.
 func (b *Binder) ofEach(at syntax.Node, in *Relation, conditions []*expr.Node) (*Relation, []*expr.Node) {
-	notAKey := func(c *expr.Node) bool { return !comparesColumn(c) || b.optimizes() && c.Args[0].Type.Kind.Nested() }
+	notAKey := func(c *expr.Node) bool { return !comparesColumn(c) || c.Args[0].Type.Kind.Nested() }
 	if !slices.ContainsFunc(conditions, notAKey) && !b.equatesTimes(in, conditions) {
 		return in, conditions
 	}

@@ -37,14 +37,9 @@ func (b *Binder) pullJoin(at syntax.Node, r *Relation, op *Join) (*Relation, []*
 	const hint, inFullJoin = "rewrite the subquery as a join", "a correlated subquery cannot reference the outer query within a FULL JOIN"
 	preserved := preservedSide(op.Kind)
 	switch movable := op.Kind == Inner || len(found[preserved]) == len(conditions); {
-	case op.Kind == Full && movable:
-		b.rejectUnlessVersion1(at, hint, inFullJoin)
 	case op.Kind == Full:
 		fail(at, hint, inFullJoin)
 	case movable:
-	case !b.optimizes():
-		fail(at, "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan",
-			"in plan version 1, a subquery cannot reference the outer query within an outer join or a nested subquery")
 	case !op.Regular():
 		fail(at, hint, "a correlated subquery cannot reference the outer query inside a time-bounded outer, semi or anti join")
 	default:

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -45,7 +44,7 @@ func (b *Binder) joinOuterValues(at syntax.Node, kind string, e *each, in *Relat
 // watermark would miss its matches if the outer query became idle.
 func (b *Binder) closedValues(e *each, time string) *Relation {
 	values := closed(e.rows, time)
-	values.Op.(*Group).Immediate = b.Options.PlanVersion.Has(planversion.IdleSubqueries)
+	values.Op.(*Group).Immediate = true
 	return values
 }
 

@@ -104,7 +104,7 @@ func (b *Binder) named(t *syntax.TableName, outer *scope) *Relation {
 		for i := len(b.common) - 1; i >= 0; i-- {
 			if c := b.common[i]; c.name == t.ShortName() {
 				if len(t.Options) > 0 {
-					b.rejectUnlessVersion1(t, "put the hint after the name of a table in the WITH query", "an OPTIONS hint cannot be applied to a WITH query")
+					fail(t, "put the hint after the name of a table in the WITH query", "an OPTIONS hint cannot be applied to a WITH query")
 				}
 				if c.recursion != nil {
 					return b.previousIteration(name, c.recursion)
@@ -340,7 +340,7 @@ func (b *Binder) orderArguments(t *syntax.TableCall, names ...string) []*syntax.
 			out = append(out, nil)
 		}
 		if out[at] != nil {
-			b.rejectUnlessVersion1(a, "", "argument "+names[at]+" of "+t.Name.Text+" is specified more than once")
+			fail(a, "", "argument %s of %s is specified more than once", names[at], t.Name.Text)
 		}
 		out[at] = a
 	}

@@ -3,7 +3,6 @@ package query
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -23,7 +22,7 @@ func (g *groups) bySession(r *Relation) bool {
 			others++
 		}
 	}
-	return ends == 2 && others == len(of) && (!g.b.Options.PlanVersion.Has(planversion.SessionRows) || !g.aggregatesBounds(w))
+	return ends == 2 && others == len(of) && !g.aggregatesBounds(w)
 }
 
 // aggregatesBounds reports whether an aggregate reads the bounds of a session, which are unknown when a row arrives.
@@ -81,7 +80,7 @@ func (g *groups) ofSessions(s *Sessions) *Relation {
 // withSessionLateness makes the sessions whose rows a window aggregation reads accept late rows for as long as the
 // aggregation does. They emit no early results, because each new row would retract and repeat all rows of its session.
 func (b *Binder) withSessionLateness(r *Relation) *Relation {
-	if b.Options.Once || b.Options.Emit.Lateness == 0 || !b.Options.PlanVersion.Has(planversion.SessionRows) {
+	if b.Options.Once || b.Options.Emit.Lateness == 0 {
 		return r
 	}
 	switch op := r.Op.(type) {

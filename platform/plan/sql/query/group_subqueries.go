@@ -63,8 +63,8 @@ func (g *groups) requireKeys(subquery syntax.Node, rows *Relation, conditions []
 		case slices.ContainsFunc(g.keys, func(k key) bool { return k.column.ID == id }):
 			fail(subquery, "move the aggregation into a subquery in FROM", "a subquery cannot reference column %s, because a grouping set omits it", c.Name)
 		default:
-			g.b.rejectUnlessVersion1(subquery, "add it to GROUP BY, or move the subquery into an aggregate function",
-				"a subquery references column "+c.Name+", which does not appear in GROUP BY")
+			fail(subquery, "add it to GROUP BY, or move the subquery into an aggregate function",
+				"a subquery references column %s, which does not appear in GROUP BY", c.Name)
 		}
 	})
 }

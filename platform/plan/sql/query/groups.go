@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -71,9 +70,7 @@ func (b *Binder) groupBy(s *syntax.Select, in *Relation, names *scope) *groups {
 			plain = append(plain, g.key(e))
 		}
 	}
-	if b.optimizes() {
-		g.includeInAllSets(plain)
-	}
+	g.includeInAllSets(plain)
 	return g
 }
 
@@ -82,7 +79,7 @@ func (b *Binder) groupingList(list []syntax.Expr) (flat []syntax.Expr) {
 	isLiteral := func(e syntax.Expr) bool { _, ok := e.(*syntax.Literal); return ok }
 	for _, e := range list {
 		row, ok := e.(*syntax.Items)
-		if ok && row.Kind == "ROW" && b.Options.PlanVersion.Has(planversion.GroupingKeys) && !slices.ContainsFunc(row.List, isLiteral) {
+		if ok && row.Kind == "ROW" && !slices.ContainsFunc(row.List, isLiteral) {
 			flat = append(flat, b.groupingList(row.List)...)
 		} else {
 			flat = append(flat, e)
@@ -142,7 +139,7 @@ func (g *groups) compute(n *expr.Node) string {
 		return id
 	}
 	c := Column{Type: n.Type}
-	if n.Op == expr.OpColumn && !(isOuter(n.Name) && g.b.Options.PlanVersion.Has(planversion.GroupingKeys)) {
+	if n.Op == expr.OpColumn && !isOuter(n.Name) {
 		c.ID = n.Name
 	} else {
 		c.ID = g.b.id("value")
@@ -237,9 +234,6 @@ func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		return nil, err
 	}
 	ofOuterQuery := n.Op == expr.OpColumn && isOuter(n.Name)
-	if ofOuterQuery && !g.b.Options.PlanVersion.Has(planversion.GroupingKeys) {
-		return n, nil
-	}
 	id := g.identities.Of(n)
 	for _, k := range g.keys {
 		if k.id == id {

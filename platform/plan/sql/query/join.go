@@ -54,7 +54,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 	}
 	if t.On != nil {
 		b.refuseAggregates(t.On, "ON", "compute the aggregate in a subquery, and join the subquery")
-		if b.optimizes() && containsQuery(t.On) && b.subqueryReadsRight(t.On, ls, rs, outer) {
+		if containsQuery(t.On) && b.subqueryReadsRight(t.On, ls, rs, outer) {
 			out := b.joinOnSubquery(t, kind, [2]*Relation{l, r}, [2]*scope{ls, rs}, both)
 			both.follow(out)
 			return out, both
@@ -100,7 +100,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 // requireOn rejects USING and NATURAL for the kinds of joins that read only ON.
 func (b *Binder) requireOn(t *syntax.Join, kind string) {
 	if t.Natural || len(t.Using) > 0 {
-		b.rejectUnlessVersion1(t, "specify the join condition in an ON clause", "USING and NATURAL are not supported in a join with "+kind)
+		fail(t, "specify the join condition in an ON clause", "USING and NATURAL are not supported in a join with %s", kind)
 	}
 }
 
@@ -165,35 +165,7 @@ func (b *Binder) joined(at syntax.Node, kind string, l, r *Relation, parts []*ex
 		}
 		l, r = b.settled(l, nil), b.settled(r, nil)
 	}
-	if b.optimizes() {
-		return (&Join{Kind: kind, Left: l, Right: r, Condition: b.all(at, parts)}).Relation()
-	}
-	j := &Join{Kind: kind}
-	var keys [2][]*expr.Node
-	var rest []*expr.Node
-	for _, p := range parts {
-		a, c, null := Equality(p, l, r, b.zone())
-		if a == nil {
-			rest = append(rest, p)
-			continue
-		}
-		if null {
-			j.NullsMatch = append(j.NullsMatch, len(keys[0]))
-		}
-		keys[0], keys[1] = append(keys[0], a), append(keys[1], c)
-	}
-	if !l.Changes && !r.Changes && kind != "semi" && kind != "anti" && !windowsOf(l, r, keys) {
-		if j.Within, rest = within(rest, l, r); j.Within != nil && len(j.NullsMatch) > 0 {
-			b.warnOfVersion1(at, "an interval join treats IS NOT DISTINCT FROM as =")
-		}
-	}
-	j.Left, j.Keys[0] = b.keyed(l, keys[0])
-	j.Right, j.Keys[1] = b.keyed(r, keys[1])
-	j.Condition = b.all(at, rest)
-	if windowsOf(l, r, keys) {
-		j.Close = [2]string{l.Window.Time, r.Window.Time}
-	}
-	return j.Relation()
+	return (&Join{Kind: kind, Left: l, Right: r, Condition: b.all(at, parts)}).Relation()
 }
 
 // foreign reports whether a conjunct calls a UDF, which a join cannot evaluate.

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -12,11 +11,11 @@ import (
 // maxKeys limits the unique keys that are tracked per relation, because a join multiplies them.
 const maxKeys = 16
 
-// UniqueKeys returns sets of columns in which no two rows are equal. An empty set means at most one row. The plans of
-// released versions depend on exactly these keys.
+// UniqueKeys returns sets of columns in which no two rows are equal. An empty set means at most one row. The optimizer
+// uses them, so a change can cost the next edit of a pipeline its state.
 func (r *Relation) UniqueKeys() [][]string { return (&keyFinder{}).keys(r) }
 
-// AllUniqueKeys is like UniqueKeys, but also returns the keys that released plan versions do not recognize.
+// AllUniqueKeys is like UniqueKeys, but also returns the keys that only views and sinks use.
 func (r *Relation) AllUniqueKeys() [][]string { return (&keyFinder{all: true}).keys(r) }
 
 // UniqueOn reports whether no two rows are equal in the given columns.
@@ -179,7 +178,7 @@ func (f *keyFinder) ofRank(op *Rank) (keys [][]string) {
 
 // keyText returns a string that is equal for equal arrays, maps or rows, which cannot be keys themselves.
 func (b *Binder) keyText(at syntax.Node, nested *expr.Node) *expr.Node {
-	if b.Options.PlanVersion.Has(planversion.CorrectedValues) && !expr.IsJSONKey(nested.Type) { // other types keep their state after --replan
+	if !expr.IsJSONKey(nested.Type) {
 		return expr.KeyText(nested)
 	}
 	return b.call(at, "JSON_STRING", nested)

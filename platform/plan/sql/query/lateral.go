@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -18,14 +17,7 @@ func (b *Binder) lateral(t *syntax.Join, right *syntax.TableQuery, l *Relation, 
 	r := b.query(right.Query, around)
 	l = b.shared(l, atCopy, right.At().From)
 	b.around = l
-	defer func(before *Group) { b.sparse = before }(b.sparse)
-	if !b.optimizes() {
-		b.sparse = topGroup(r) // as in Flink, a global aggregate of no rows has no result
-	}
 	r, conditions := b.correlated(right, r)
-	if !b.optimizes() && b.sparse != nil && len(b.sparse.Keys) == 0 && len(conditions) > 0 {
-		b.warnOfVersion1(right, "an aggregate in a LATERAL subquery returns no row if no input rows match")
-	}
 	r, rs := b.renamed(right, r, right.As, right.Columns, "", outer)
 	both := &scope{tables: append(slices.Clone(ls.tables), rs.tables...), outer: outer}
 	if t.On != nil {
@@ -36,7 +28,7 @@ func (b *Binder) lateral(t *syntax.Join, right *syntax.TableQuery, l *Relation, 
 	case "LEFT":
 		kind = Left
 	case "RIGHT", "FULL":
-		b.rejectUnlessVersion1(t, "use JOIN or LEFT JOIN, or remove LATERAL", "a "+t.Kind+" JOIN with a LATERAL subquery is not supported")
+		fail(t, "use JOIN or LEFT JOIN, or remove LATERAL", "a %s JOIN with a LATERAL subquery is not supported", t.Kind)
 	}
 	out := b.joined(t, kind, l, r, conditions)
 	both.follow(out)
@@ -77,8 +69,6 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 	at = must(at, err)
 	now := at.Op == expr.OpCall && at.Name == "PROCTIME" || at.Op == expr.OpColumn && l.Find(at.Name).Now
 	switch {
-	case l.Changes && !b.Options.PlanVersion.Has(planversion.UpdatingLookups):
-		fail(right.AsOf, "the left input is a changelog; use a regular join instead, or "+ReplanHint, "FOR SYSTEM_TIME AS OF requires a time attribute of an append-only input")
 	case t.Kind != "INNER" && t.Kind != "LEFT":
 		fail(right.AsOf, "use JOIN or LEFT JOIN", "FOR SYSTEM_TIME AS OF is not supported in a %s JOIN", t.Kind)
 	case !now && (at.Op != expr.OpColumn || !l.Find(at.Name).Time):
@@ -118,8 +108,8 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 			"a temporal join requires a versioned table with a primary key and an event-time attribute")
 	}
 	if version := r.Find(op.Times[1]); version.Type.Kind != at.Type.Kind && !timezone.IsUTC(b.zone()) {
-		b.rejectUnlessVersion1(right.AsOf, "declare both time attributes as TIMESTAMP_LTZ, or both as TIMESTAMP",
-			"unless the session time zone is UTC, the time attributes of a temporal join must have the same type, got "+at.Type.Plain()+" and "+version.Type.Plain())
+		fail(right.AsOf, "declare both time attributes as TIMESTAMP_LTZ, or both as TIMESTAMP",
+			"unless the session time zone is UTC, the time attributes of a temporal join must have the same type, got %s and %s", at.Type.Plain(), version.Type.Plain())
 	}
 	return b.timed(t, op, l, r, ls, rs, outer, key)
 }
@@ -139,7 +129,7 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 			c = plain // rows are found by their stored value
 		}
 		a, v, null := Equality(c, l, r, b.zone())
-		if a != nil && !null && (op.Asks || key != nil && b.optimizes()) {
+		if a != nil && !null && (op.Asks || key != nil) {
 			// These joins find rows by the stored value of a column, so the other side is converted to its type.
 			switch probe, column := b.probeOf(a, v); {
 			case column == nil:
@@ -152,14 +142,14 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 		}
 		// A new version replaces the previous one with the same primary key, whatever its other columns are.
 		extra := a != nil && key != nil && (v.Op != expr.OpColumn || !slices.Contains(key, v.Name))
-		if a == nil || null || extra && b.optimizes() {
+		if a == nil || null || extra {
 			rest = append(rest, c)
 			continue
 		}
-		if b.optimizes() && !KeyIsExact(c, a) && !slices.Contains(rest, c) {
+		if !KeyIsExact(c, a) && !slices.Contains(rest, c) {
 			rest = append(rest, c)
 		}
-		keys[0], keys[1], op.ExtraKeys = append(keys[0], a), append(keys[1], v), op.ExtraKeys || extra
+		keys[0], keys[1] = append(keys[0], a), append(keys[1], v)
 		equalities = append(equalities, c)
 	}
 	if op.Asks {

@@ -15,7 +15,7 @@ func (b *Binder) living(s *syntax.Select, outer *scope) (*Relation, *scope) {
 	defer func() { b.selecting = before }()
 	b.selecting = s
 	if s.LookupRetry != nil {
-		b.rejectUnlessVersion1(s.LookupRetry, "remove the retry options, or use a regular or temporal join", "a LOOKUP hint cannot retry a lookup that finds no row")
+		fail(s.LookupRetry, "remove the retry options, or use a regular or temporal join", "a LOOKUP hint cannot retry a lookup that finds no row")
 	}
 	for _, o := range s.Lifetimes {
 		if !names(s.From, o.Key) {

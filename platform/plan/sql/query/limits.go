@@ -1,7 +1,6 @@
 package query
 
 import (
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -31,11 +30,8 @@ func checkColumns(count int) {
 	}
 }
 
-// checkDecorrelated enforces MaxSubqueryRelations. Released plan versions stop only at the memory budget.
+// checkDecorrelated enforces MaxSubqueryRelations.
 func (b *Binder) checkDecorrelated(subquery *Relation) {
-	if !b.Options.PlanVersion.Has(planversion.BoundedRewrites) {
-		return
-	}
 	count := 0
 	subquery.Walk(func(*Relation) { count++ })
 	if b.Options.Meter.Step(count); count > max(doublingRelations, MaxSubqueryRelations>>max(b.depth-1, 0)) {

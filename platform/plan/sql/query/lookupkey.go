@@ -22,14 +22,7 @@ func (b *Binder) lookupKey(t *syntax.Join, r *Relation, keys [2][]*expr.Node, eq
 		b.Options.Warn(t.On, "table "+table.Name+" has no primary key, so the lookup join assumes that its key is "+r.Find(keys[1][0].Name).Name, declare)
 		return keys, rest
 	case len(table.LookupKey) == 0:
-		b.rejectUnlessVersion1(t.On, declare, "a lookup join on several columns of table "+table.Name+" requires a primary key, which defines their order")
-		return keys, rest
-	}
-	if !b.optimizes() {
-		if !slices.EqualFunc(keys[1], table.LookupKey, func(k *expr.Node, name string) bool { return r.Find(k.Name).Name == name }) {
-			b.warnOfVersion1(t.On, "the lookup join ignores the primary key of table "+table.Name+" and builds the key from the equalities in ON, so the result can be incorrect")
-		}
-		return keys, rest
+		fail(t.On, declare, "a lookup join on several columns of table %s requires a primary key, which defines their order", table.Name)
 	}
 	var ordered [2][]*expr.Node
 	for _, name := range table.LookupKey {

@@ -107,7 +107,7 @@ func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
 			fail(d.Name, "", "unknown pattern variable %s", d.Name.Text)
 		}
 		if spec.Defines[at] != nil {
-			m.b.rejectUnlessVersion1(d.Name, "combine the conditions with AND", "pattern variable "+d.Name.Text+" is defined more than once")
+			fail(d.Name, "combine the conditions with AND", "pattern variable %s is defined more than once", d.Name.Text)
 		}
 		n, err := m.binder().Condition(d.Condition, "DEFINE")
 		spec.Defines[at] = must(n, err)
@@ -291,7 +291,7 @@ func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 	if err != nil {
 		fail(c, "add an explicit CAST", "%v", err)
 	}
-	call.Type, call.As, call.Precise = t, "v", m.b.optimizes() && aggfunc.RequiresPrecise(fn, arg)
+	call.Type, call.As, call.Precise = t, "v", aggfunc.RequiresPrecise(fn, arg)
 	r.Call = &call
 	return m.reference(r, t)
 }

@@ -40,7 +40,7 @@ type Within struct {
 	Times    [2]string
 	From, To int64
 	Delay    int64 // how much longer than the interval requires the join holds back its watermark
-	// KeepsWindow is set if the result has the window of an input. Plan version 1 does not set it.
+	// KeepsWindow is set if the result has the window of an input.
 	KeepsWindow bool
 }
 

@@ -12,8 +12,6 @@ type Versions struct {
 	Times       [2]string
 	Keep        bool // a left join
 	Condition   *expr.Node
-	// ExtraKeys is set if Keys contains more than the primary key, which only plan version 1 allows.
-	ExtraKeys bool
 	// RowKey lists the columns that distinguish the rows of the left input, if it is a changelog.
 	RowKey []string
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -81,7 +80,7 @@ func (x *selection) over(c *syntax.Call) *expr.Node {
 
 func (b *Binder) partitionKey(at syntax.Node, n *expr.Node) *expr.Node {
 	key := b.equalityKey(asKey(n))
-	if key.Type.Kind.Nested() && b.optimizes() { // compared by its JSON, as in GROUP BY
+	if key.Type.Kind.Nested() { // compared by its JSON, as in GROUP BY
 		return b.keyText(at, key)
 	}
 	return key
@@ -243,9 +242,7 @@ func (x *selection) arguments(o *over) {
 	}
 	o.distinct = o.at.Distinct || o.at.Name.Text == aggfunc.Approximate
 	o.constants.Separator = "," // stored plans have it for every function
-	if o.fn == "LISTAGG" && len(args) > 1 && !x.optimizes() {
-		x.warnOfVersion1(o.at, "LISTAGG with OVER ignores its separator")
-	} else if args = parameters(&o.constants, o.at, o.fn, x.bind); len(args) > 1 && (x.optimizes() || o.fn == "PERCENTILE") {
+	if args = parameters(&o.constants, o.at, o.fn, x.bind); len(args) > 1 {
 		fail(args[1], "", "too many arguments for %s with OVER", o.fn)
 	}
 	arg := sqltype.Type{}
@@ -292,16 +289,12 @@ func (x *selection) neighbour(o *over, args []syntax.Expr) {
 	}
 	if len(args) > 2 {
 		otherwise := x.bind(args[2])
-		o.arg = x.unify(args[0], o.arg, x.coercion(o.at).Widened(o.fn, o.arg.Type, otherwise))
+		o.arg = x.unify(args[0], o.arg, x.coercion(o.at).Widened(o.arg.Type, otherwise))
 		o.otherwise = x.cast(args[2], otherwise, o.arg.Type)
 		o.typ = o.arg.Type.Or(otherwise.Type.Nullable)
-		switch { // the operator uses a default that is NOT NULL also in place of a NULL value
-		case o.typ.Nullable || !o.arg.Type.Nullable:
-		case x.optimizes():
+		if !o.typ.Nullable && o.arg.Type.Nullable { // the result has the type of the default
 			o.typ = o.typ.Null()
 			o.otherwise = x.call(args[2], "CASE", expr.Literal(boolean, expr.Constant{Int: 1}), o.otherwise, expr.NullOf(o.typ))
-		default:
-			x.warnOfVersion1(o.at, o.fn+" also returns the default value if the row exists but its value is NULL")
 		}
 	}
 }
@@ -334,11 +327,11 @@ func (x *selection) ranked(in *Relation, o *over) *Relation {
 	x.rejectFilteredWindow(in, op.Keys)
 	x.warnAboutPartialWindow(o.at, in, op.Keys)
 	out := &Relation{Columns: append(slices.Clone(in.Columns), Column{ID: o.id, Type: o.typ}), Changes: !op.AtEnd, Bounded: in.Bounded, Op: op}
-	if w := in.Window; w.within(op.Keys) && !x.updatesWindows(in) {
+	if w := in.Window; w.within(op.Keys) && !in.Changes {
 		op.Close, op.AtEnd, out.Changes, out.Window = w.Time, false, false, w
 		for i := range out.Columns { // rows are emitted after the watermark has passed their other times
 			c := &out.Columns[i]
-			c.Time = c.Time && (c.ID == w.Time || !x.optimizes())
+			c.Time = c.Time && c.ID == w.Time
 		}
 	}
 	op.LastWins = x.lastWins(in, op.Order)
@@ -382,10 +375,10 @@ func (x *selection) windowed(in *Relation, window string) *Relation {
 		if !ahead {
 			in = x.inProcessingTime(in, op.Order)
 		}
-		if op.Live = in.Changes || ahead || len(op.Order) != 1 || op.Order[0].Descending || !in.OrderedByWatermark(op.Order[0].Column, x.Options.PlanVersion); !op.Live {
+		if op.Live = in.Changes || ahead || len(op.Order) != 1 || op.Order[0].Descending || !in.OrderedByWatermark(op.Order[0].Column); !op.Live {
 			op.Time = op.Order[0].Column
 		}
-		if x.finalizes(in) && in.Window.within(op.Keys) && (op.Live || in.OrderedByWatermark(in.Window.Time, x.Options.PlanVersion)) {
+		if x.finalizes(in) && in.Window.within(op.Keys) && (op.Live || in.OrderedByWatermark(in.Window.Time)) {
 			op.Live, op.Close = false, in.Window.Time
 		}
 	}
@@ -413,12 +406,8 @@ func (x *selection) windowed(in *Relation, window string) *Relation {
 	return x.split(in, op, results)
 }
 
-// withArguments computes the arguments of window functions in one calculation, and returns their columns. Earlier plan
-// versions have a calculation for each argument instead.
+// withArguments computes the arguments of window functions in one calculation, and returns their columns.
 func (x *selection) withArguments(in *Relation, all []*over) (*Relation, map[*expr.Node]string) {
-	if !x.Options.PlanVersion.Has(planversion.BoundedRewrites) {
-		return in, nil
-	}
 	var values []*expr.Node
 	for _, o := range all {
 		for _, n := range []*expr.Node{o.arg, o.otherwise, o.filter} {
@@ -451,7 +440,7 @@ func (x *selection) split(in *Relation, op *Over, results []Column) *Relation {
 		for i := range out.Columns {
 			c := &out.Columns[i]
 			c.Time = c.Time && !o.Live && (o.Close == "" || o.Time != "" || c.ID == o.Close)
-			if o.delays(c.ID) && x.Options.PlanVersion.Has(planversion.WindowRankTimes) {
+			if o.delays(c.ID) {
 				c.Time = false
 			}
 		}

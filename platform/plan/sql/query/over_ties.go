@@ -3,7 +3,6 @@ package query
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -27,7 +26,7 @@ func (o *over) tieOperator() string {
 // Each operator orders peers by arrival, but an updating operator emits a row again when its result changes, so the next
 // operator would see another order. The peers are therefore numbered once, and that number becomes the last sort key.
 func (x *selection) breakTies(in *Relation, first *over) *Relation {
-	if !x.Options.PlanVersion.Has(planversion.PeerOrder) || x.Options.Once || len(first.order) == 0 {
+	if x.Options.Once || len(first.order) == 0 {
 		return in
 	}
 	var affected []*over
@@ -70,7 +69,7 @@ func (x *selection) reordersPeers(in *Relation, o *over) bool {
 	case len(o.order) > 1 || len(order) == 0:
 		return true
 	}
-	final := !o.sorts[0].Descending && in.OrderedByWatermark(order[0], x.Options.PlanVersion) && (o.fn != "ROW_NUMBER" || !x.Options.Maintained)
+	final := !o.sorts[0].Descending && in.OrderedByWatermark(order[0]) && (o.fn != "ROW_NUMBER" || !x.Options.Maintained)
 	return !final && !in.Find(order[0]).Now
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/match"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -27,7 +26,7 @@ func (m *matcher) variable(name syntax.Name) int {
 // isGreedy reports whether a part takes every row that it can. As in Flink, the quantifier ? does not.
 func (m *matcher) isGreedy(p *syntax.PatternPart) bool {
 	if p.Least == 0 && p.Most == 0 {
-		return !p.Reluctant && m.b.Options.PlanVersion.Has(planversion.GreedyStar)
+		return !p.Reluctant
 	}
 	return !p.Reluctant && p.Most != 1 && p.Least != p.Most
 }
@@ -60,8 +59,7 @@ func (m *matcher) sequence(parts []syntax.PatternPart) {
 	for i := range parts {
 		p := &parts[i]
 		if p.Choices == nil {
-			reluctant := p.Reluctant && m.b.Options.PlanVersion.Has(planversion.GreedyStar)
-			m.add(p, match.Element{Variable: m.variable(p.Name), Least: p.Least, Most: p.Most, Greedy: m.isGreedy(p), Reluctant: reluctant})
+			m.add(p, match.Element{Variable: m.variable(p.Name), Least: p.Least, Most: p.Most, Greedy: m.isGreedy(p), Reluctant: p.Reluctant})
 		} else {
 			m.repeat(p)
 		}

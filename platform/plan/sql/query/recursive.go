@@ -37,8 +37,8 @@ func (b *Binder) previousIteration(at syntax.Name, of *recursion) *Relation {
 	switch {
 	case of.columns == nil:
 		fail(at, "write the query in the form: non-recursive term UNION [ALL] recursive term", "table %s can reference itself only after the last UNION of its query", at.Text)
-	case !b.Options.Once || !b.optimizes():
-		fail(at, "run the query with weir sql or weir run, in batch mode", "WITH RECURSIVE requires batch mode and plan version 2 or later")
+	case !b.Options.Once:
+		fail(at, "run the query with weir sql or weir run, in batch mode", "WITH RECURSIVE requires batch mode")
 	case of.previous != nil:
 		fail(at, "", "table %s references itself more than once", at.Text)
 	}

@@ -183,7 +183,7 @@ func (b *Binder) setOperation(o *syntax.SetOperation, outer *scope) *Relation {
 		if !ok || (left.Kind == sqltype.Date) != (right.Kind == sqltype.Date) && common.Kind.Temporal() {
 			fail(o.Right, "CAST one of the columns", "column %d has incompatible types %s and %s", i+1, ls[i].Type.Plain(), rs[i].Type.Plain())
 		}
-		now := b.optimizes() && o.Kind == "UNION" && o.All && ls[i].Now && rs[i].Now
+		now := o.Kind == "UNION" && o.All && ls[i].Now && rs[i].Now
 		out.Columns = append(out.Columns, Column{ID: b.id(ls[i].Name), Name: ls[i].Name, Type: common, Time: ls[i].Time && rs[i].Time, Now: now})
 	}
 	if left, right := b.unionWindowTimes(l, r); left != nil {

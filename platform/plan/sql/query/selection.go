@@ -43,7 +43,7 @@ type item struct {
 // selection binds SELECT. order is the ORDER BY of the enclosing query, which can name columns that are not selected.
 func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order) (*Relation, []Sort) {
 	defer func(before *Relation) { b.around = before }(b.around)
-	if b.optimizes() && (outer == nil || outer.ofCommonTable) {
+	if outer == nil || outer.ofCommonTable {
 		s = withTemporalKeysInOn(s)
 	}
 	s, series := b.seriesInFrom(s)
@@ -64,10 +64,8 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 		x.windows[s.Windows[i].Name.Text] = &s.Windows[i].Over
 	}
 	items := x.items(s)
-	if len(s.Group) > 0 || s.Grouped && b.optimizes() || s.Having != nil || slices.ContainsFunc(items, func(i item) bool { return b.aggregated(i.value) }) || slices.ContainsFunc(order, func(o syntax.Order) bool { return b.aggregated(o.By) }) || slices.ContainsFunc(s.DistinctOn, b.aggregated) {
+	if len(s.Group) > 0 || s.Grouped || s.Having != nil || slices.ContainsFunc(items, func(i item) bool { return b.aggregated(i.value) }) || slices.ContainsFunc(order, func(o syntax.Order) bool { return b.aggregated(o.By) }) || slices.ContainsFunc(s.DistinctOn, b.aggregated) {
 		x.groups = b.groupBy(s, in, names)
-	} else if s.Grouped {
-		b.warnOfVersion1(s, "GROUP BY () has no effect without an aggregate function")
 	}
 	for i := range items {
 		if items[i].value == nil && x.groups != nil {
@@ -137,7 +135,7 @@ func (x *selection) before(sb *scalar.Binder, e syntax.Expr) (*expr.Node, *synta
 		x.overCalls++
 		return x.over(c), nil
 	}
-	if isQuery(e) && x.groups != nil && x.optimizes() {
+	if isQuery(e) && x.groups != nil {
 		if key := x.groups.subqueryKey(e); key != nil {
 			return key, nil
 		}
@@ -325,7 +323,7 @@ func (x *selection) project(s *syntax.Select, in *Relation, items []item, order 
 	for _, it := range items {
 		at[it.node.String()] = add(it.name, it.node)
 	}
-	if w := in.Window; !s.Distinct || x.optimizes() && w != nil && taken[w.Start] && taken[w.End] {
+	if w := in.Window; !s.Distinct || w != nil && taken[w.Start] && taken[w.End] {
 		for _, c := range in.Columns { // the window columns are passed on as hidden columns
 			if w != nil && (c.ID == w.Start || c.ID == w.End || c.ID == w.Time) && !taken[c.ID] {
 				add("", c.node())

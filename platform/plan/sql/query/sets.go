@@ -48,10 +48,7 @@ func (g *groups) setsOf(c *syntax.Call) (out [][]int) {
 		}
 		set := []int{}
 		for _, e := range list {
-			at := g.key(e)
-			if set = append(set, at); isOuter(g.keys[at].column.ID) {
-				g.b.Options.WarnAboutValue(e, "before plan version 3, a grouping set that omits a column of the outer query returns wrong rows", ReplanHint)
-			}
+			set = append(set, g.key(e))
 		}
 		parts = append(parts, set)
 	}
@@ -130,17 +127,17 @@ func (g *groups) includeInAllSets(keys []int) {
 	}
 }
 
-// alwaysGroupsBy reports whether a column is a key of every grouping set. Plan version 1 accepts a key of any set.
+// alwaysGroupsBy reports whether a column is a key of every grouping set.
 func (g *groups) alwaysGroupsBy(id string) bool {
 	at := slices.IndexFunc(g.keys, func(k key) bool { return k.column.ID == id })
 	omitted := g.inSets(at) && slices.ContainsFunc(g.sets, func(set []int) bool { return !slices.Contains(set, at) })
-	return at >= 0 && (!omitted || !g.b.optimizes())
+	return at >= 0 && !omitted
 }
 
 // totals returns the numbers of the empty grouping sets, which have a row even if the input is empty.
 func (g *groups) totals() (numbers []int) {
 	for n, set := range g.sets {
-		if len(set) == 0 && g.window == nil && g.b.optimizes() {
+		if len(set) == 0 && g.window == nil {
 			numbers = append(numbers, n)
 		}
 	}

@@ -28,7 +28,7 @@ func (b *Binder) clockSubquery(r *Relation, value Column) *expr.Node {
 // isConstantRow reports whether the optimizer can replace a scalar subquery by its value.
 func (b *Binder) isConstantRow(r *Relation, value Column) bool {
 	n := r.SingleRowValue(value)
-	return b.optimizes() && n != nil && Movable(n)
+	return n != nil && Movable(n)
 }
 
 func substituteColumns(n *expr.Node, columns []Column, values []*expr.Node) *expr.Node {

@@ -3,7 +3,6 @@ package query
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -11,7 +10,7 @@ import (
 // where keeps the rows for which a condition is true. Its subqueries become joins.
 func (b *Binder) where(in *Relation, names *scope, e syntax.Expr) *Relation {
 	conditions := parts(e)
-	if b.optimizes() && containsQuery(e) {
+	if containsQuery(e) {
 		if in, conditions = b.filterFirst(in, names, conditions); !b.Options.Once {
 			in = b.optimized(in, names) // decorrelation uses its window and its time attributes
 		}
@@ -89,9 +88,7 @@ func appendParts(all []syntax.Expr, e syntax.Expr) []syntax.Expr {
 
 // semi converts EXISTS or IN with a subquery to a join. It returns false for other conditions.
 func (b *Binder) semi(in *Relation, names *scope, e syntax.Expr) (*Relation, bool) {
-	if b.optimizes() {
-		e = countAsExists(e)
-	}
+	e = countAsExists(e)
 	kind := "semi"
 	if c, ok := e.(*syntax.Call); ok && c.Operator && c.Name.Text == "NOT" {
 		kind, e = "anti", c.Args[0]
@@ -153,7 +150,7 @@ func (b *Binder) compared(e *syntax.In, r *Relation, bind func(syntax.Expr) *exp
 	var out []*expr.Node
 	for i, v := range values {
 		comparison := b.compare(v, by, bind(v), columns[i].node())
-		if all := complements[by]; e.Not && all != "" && b.optimizes() && !b.followsPostgres() && comparison.Args[0].Type.Kind.Approximate() {
+		if all := complements[by]; e.Not && all != "" && !b.followsPostgres() && comparison.Args[0].Type.Kind.Approximate() {
 			comparison = b.call(v, "NOT", b.call(v, all, comparison.Args...)) // NaN is unordered
 		}
 		out = append(out, comparison)
@@ -185,7 +182,7 @@ func (b *Binder) mark(names *scope, e syntax.Expr, guards []*expr.Node, bind fun
 			return nil
 		}
 		rows := b.query(e.Query, names)
-		if b.optimizes() && alwaysOne(rows) {
+		if alwaysOne(rows) {
 			m.node = expr.Literal(boolean, expr.Constant{Int: 1})
 			return m
 		}
@@ -224,7 +221,7 @@ func (b *Binder) marked(in *Relation, m *mark) *Relation {
 	in = m.left.computed(b, in, m.guards)
 	in, guard := b.guardJoin(in, m.guards, slices.Concat(m.conditions, m.compared))
 	equal := slices.Concat(guard, m.conditions, m.compared)
-	u := &Union{KeepsTimes: b.optimizes() && !b.Options.Once}
+	u := &Union{KeepsTimes: !b.Options.Once}
 	part := func(rows *Relation, v expr.Constant) {
 		var columns []Column
 		var values []*expr.Node
@@ -246,7 +243,7 @@ func (b *Binder) marked(in *Relation, m *mark) *Relation {
 		// Equal or unknown: no comparison is FALSE.
 		perhaps := slices.Concat(guard, m.conditions)
 		test := "IS NOT FALSE"
-		if b.optimizes() && len(m.compared) == 1 {
+		if len(m.compared) == 1 {
 			test = "IS NULL" // the remaining rows have no equal value
 		}
 		for _, c := range m.compared {
@@ -289,7 +286,7 @@ func (b *Binder) single(names *scope, q *syntax.Subquery, guards []*expr.Node) s
 	}
 	if calc, ok := r.Op.(*Calc); (!ok || !oneRow(calc.In)) && !b.isConstantRow(r, value) {
 		// In a stream, a second row can be retracted, and must not fail the job. Even one row can be two during an update.
-		streams := !b.Options.Once && b.Options.PlanVersion.Has(planversion.RetractableErrors)
+		streams := !b.Options.Once
 		if (streams || len(guards) > 0) && !r.UniqueOn() || streams && r.Changes {
 			b.checkedOnUse(&out, r, value)
 			return out
@@ -300,7 +297,7 @@ func (b *Binder) single(names *scope, q *syntax.Subquery, guards []*expr.Node) s
 		r, value = b.grouped(r, nil, n), result
 	}
 	sparse, _ := resultOf(r, value.ID) // a missing row also yields NULL
-	if b.optimizes() && nullOnEmpty(r, value.ID) {
+	if nullOnEmpty(r, value.ID) {
 		sparse = topGroup(r)
 	}
 	defer b.omitEmpty(sparse)()

@@ -10,9 +10,6 @@ import (
 // forExistence removes DISTINCT from the subquery of a semi or anti join, and also LIMIT if anyRow is set because the join
 // reads no column. Neither changes the join's result, but either would prevent an interval join.
 func (b *Binder) forExistence(r *Relation, anyRow bool) *Relation {
-	if !b.optimizes() {
-		return r
-	}
 	switch op := r.Op.(type) {
 	case *Calc:
 		if op.Where == nil && !slices.ContainsFunc(op.Values, func(v *expr.Node) bool { return !Movable(v) }) {

@@ -13,9 +13,9 @@ import (
 // of a subquery are the conditions under which that expression evaluates it. The join must not fail for other rows.
 
 // guardsOf returns the guards of the expression that a binder is binding, if that is a subquery. Listing them for each
-// operand of a long OR would take quadratic time. Plan version 1 ignores guards.
+// operand of a long OR would take quadratic time.
 func (b *Binder) guardsOf(sb *scalar.Binder, e syntax.Expr) []*expr.Node {
-	if !b.optimizes() || !isQuery(e) {
+	if !isQuery(e) {
 		return nil
 	}
 	return sb.Guards()

@@ -18,7 +18,7 @@ func (o *operands) add(b *Binder, value *expr.Node, guarded bool) *expr.Node {
 	calls := false
 	value.Calls(func(*expr.Node) { calls = true })
 	value.Walk(func(n *expr.Node) { calls = calls || n.Volatile() })
-	if !calls || !b.optimizes() || Correlated(value) || value.ReadsClock() {
+	if !calls || Correlated(value) || value.ReadsClock() {
 		return value
 	}
 	c := Column{ID: b.id("operand"), Type: value.Type.Or(value.Type.Nullable || guarded)}

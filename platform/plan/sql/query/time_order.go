@@ -3,15 +3,13 @@ package query
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // OrderedByWatermark reports whether a window function can process rows in the order of a column as the watermark passes
-// them. That excludes a time that an outer join can make NULL, because NULL sorts before rows that were already emitted. In
-// plan version 1, such rows become dead letters instead.
-func (r *Relation) OrderedByWatermark(id string, version planversion.Version) bool {
-	return r.Find(id).Time && (!version.Has(planversion.TimeSemantics) || !r.Padded(id))
+// them. That excludes a time that an outer join can make NULL, because NULL sorts before rows that were already emitted.
+func (r *Relation) OrderedByWatermark(id string) bool {
+	return r.Find(id).Time && !r.Padded(id)
 }
 
 // arrivalOrder reports whether a sort order is the processing time at which the rows of tables are read.
@@ -48,7 +46,7 @@ func streamedFromTables(r *Relation) []*Relation {
 // latestFirst reports whether the latest row comes first among rows that sort equally. That applies to a descending
 // processing time, which all rows of a batch share, and to a descending event time that a temporal filter has read.
 func (b *Binder) latestFirst(in *Relation, order []Sort) bool {
-	if !b.optimizes() || len(order) == 0 || !order[len(order)-1].Descending {
+	if len(order) == 0 || !order[len(order)-1].Descending {
 		return false
 	}
 	for r, c := range origins(in, order[len(order)-1].Column) {
@@ -62,13 +60,13 @@ func (b *Binder) latestFirst(in *Relation, order []Sort) bool {
 
 // rankByTime makes a streaming ROW_NUMBER over a time attribute append-only where Flink's is.
 func (b *Binder) rankByTime(r *Relation, op *Rank) {
-	if !b.optimizes() || !r.Changes || op.In.Changes || len(op.Order) != 1 {
+	if !r.Changes || op.In.Changes || len(op.Order) != 1 {
 		return
 	}
 	switch by := op.Order[0]; {
 	case arrivalOrder(op.In, op.Order): // without a sort order, rows of the same millisecond also keep their order
 		op.Order, op.LastWins, r.Changes = nil, by.Descending, by.Descending
-	case !by.Descending && op.In.OrderedByWatermark(by.Column, b.Options.PlanVersion) && !b.Options.Maintained:
+	case !by.Descending && op.In.OrderedByWatermark(by.Column) && !b.Options.Maintained:
 		op.Final, r.Changes = true, false
 	}
 }
@@ -77,7 +75,7 @@ func (b *Binder) rankByTime(r *Relation, op *Rank) {
 // emits final rows and stores only its frame. The input loses any event-time attribute, so a result that can be updated
 // keeps that attribute instead.
 func (b *Binder) inProcessingTime(in *Relation, order []Sort) *Relation {
-	if !b.optimizes() || !arrivalOrder(in, order) || order[0].Descending || in.Find(order[0].Column).Time {
+	if !arrivalOrder(in, order) || order[0].Descending || in.Find(order[0].Column).Time {
 		return in
 	}
 	if b.Options.Maintained && slices.ContainsFunc(in.Columns, func(c Column) bool { return c.Time }) {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -14,12 +13,6 @@ func (s *scope) IsTimeAttribute(id string) bool {
 	return slices.ContainsFunc(s.tables, func(t visible) bool {
 		return slices.ContainsFunc(t.columns, func(c Column) bool { return c.ID == id && c.Time })
 	})
-}
-
-// updatesWindows reports whether the rows of windows can be retracted. Only an aggregation fires such windows; a top-N
-// query or a join over them is a regular, updating one.
-func (b *Binder) updatesWindows(r *Relation) bool {
-	return r.Changes && b.Options.PlanVersion.Has(planversion.TimeSemantics)
 }
 
 // processingTimeOf binds TUMBLE_PROCTIME and its siblings. The time of a processing-time window is itself a time

@@ -25,7 +25,7 @@ func (w *Window) within(columns []string) bool {
 }
 
 // finalizes reports whether an operation over a relation can wait for the watermark and emit final rows.
-func (b *Binder) finalizes(in *Relation) bool { return b.optimizes() && !b.Options.Once && !in.Changes }
+func (b *Binder) finalizes(in *Relation) bool { return !b.Options.Once && !in.Changes }
 
 // WindowAliases maps the columns that equal the start or the end of the relation's window to that column. A window join
 // has the window columns of both inputs. If orNull is set, the result includes the columns that an outer join can make NULL.
@@ -67,9 +67,7 @@ func (r *Relation) WindowAliases(orNull bool) map[string]string {
 // optimized applies the rules to the FROM and WHERE clauses. It lets the names of equal window columns refer to the window of
 // the result, so that a later clause can use those of any joined table.
 func (b *Binder) optimized(in *Relation, names *scope) *Relation {
-	if in = b.optimize(in); !b.optimizes() {
-		return in
-	}
+	in = b.optimize(in)
 	aliases := in.WindowAliases(false)
 	for i := range names.tables {
 		t := &names.tables[i]

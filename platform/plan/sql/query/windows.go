@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -38,9 +37,6 @@ func parameterIndex(function string, parameters []string, name string) int {
 func (b *Binder) windowed(t *syntax.TableCall, r *Relation, s *scope, args []*syntax.TableArgument, form string) *Relation {
 	time := must(s.Column(args[1].Descriptor[:1]))
 	b.timeOf(args[1].Descriptor[0], r, time, t.Name.Text)
-	if r.Changes && !b.Options.PlanVersion.Has(planversion.TimeSemantics) {
-		fail(t, "upgrade the pipeline to the latest plan version by running weir pipeline apply --replan", "window table functions on an updating input require plan version 2 or later")
-	}
 	var spans []int64
 	for _, a := range args[2:] {
 		if a == nil || a.Value == nil {
@@ -139,7 +135,7 @@ func (b *Binder) windowColumns(r *Relation, time sqltype.Type) *Window {
 // sessions returns a placeholder for session windows until their use is known. See group.
 func (b *Binder) sessions(at syntax.Node, in *Relation, time string, spans []int64, keys []string) *Relation {
 	if len(spans) > 1 {
-		b.rejectUnlessVersion1(at, "use "+windowKinds["SESSION"], "SESSION takes only one interval")
+		fail(at, "use "+windowKinds["SESSION"], "SESSION takes only one interval")
 	}
 	gap := spans[0]
 	if gap <= 0 {
@@ -147,7 +143,7 @@ func (b *Binder) sessions(at syntax.Node, in *Relation, time string, spans []int
 	}
 	out := &Relation{Columns: slices.Clone(in.Columns), Changes: in.Changes, Bounded: in.Bounded, Op: &Sessions{In: in, Time: time, Gap: gap, Keys: keys}}
 	out.Window = b.windowColumns(out, in.Find(time).Type)
-	out.Window.Ambiguous = b.optimizes() && in.Find(time).Type.Kind == sqltype.TimestampLTZ && b.zone() != "UTC"
+	out.Window.Ambiguous = in.Find(time).Type.Kind == sqltype.TimestampLTZ && b.zone() != "UTC"
 	return out
 }
 

@@ -3,7 +3,6 @@ package rules
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -37,7 +36,7 @@ func (o *Optimizer) awaits(r *query.Relation) bool {
 // remembers reports whether a calculation is non-deterministic, and only calculations separate it from an operator that
 // emits the changes of each key in order.
 func (o *Optimizer) remembers(r *query.Relation, op *query.Calc) bool {
-	if !o.Version.Has(planversion.CallKeys) || !slices.ContainsFunc(r.Expressions(), func(n *expr.Node) bool { return !n.Pure() }) {
+	if !slices.ContainsFunc(r.Expressions(), func(n *expr.Node) bool { return !n.Pure() }) {
 		return false
 	}
 	for in := op.In; ; in = in.Op.Inputs()[0] {

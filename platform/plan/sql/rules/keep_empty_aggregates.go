@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 )
 
@@ -12,7 +11,7 @@ func keepEmptyAggregates(o *Optimizer, root *query.Relation) *query.Relation {
 	if o.Batch {
 		return root
 	}
-	if o.Materialized && o.Version.Has(planversion.EmptyAggregateViews) {
+	if o.Materialized {
 		return bottomUp(root, keepEmpty)
 	}
 	if _, ok := root.Op.(*query.Calc); ok {

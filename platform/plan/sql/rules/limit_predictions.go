@@ -3,7 +3,6 @@ package rules
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -11,9 +10,6 @@ import (
 // limitPredictions repeats a LIMIT before a model, if neither a filter nor the order depends on the prediction. A streaming
 // top-N does not qualify, because a model requires append-only input.
 func limitPredictions(o *Optimizer, root *query.Relation) *query.Relation {
-	if !o.Version.Has(planversion.ModelLimits) {
-		return root
-	}
 	return bottomUp(root, func(r *query.Relation) *query.Relation {
 		op, ok := r.Op.(*query.Rank)
 		if !ok || op.Last == 0 || len(op.Keys) > 0 || op.Ties != "" || op.LastWins || op.Close != "" || len(op.Order) > 0 && !op.AtEnd {

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -12,14 +11,13 @@ import (
 
 // pruneColumns removes the columns that do not contribute to the visible columns of the result.
 func pruneColumns(o *Optimizer, r *query.Relation) *query.Relation {
-	return pruner{o.Meter, o.Version, map[*query.Relation][]pruned{}}.prune(r, wanted{}.add(query.IDs(r.Visible())...))
+	return pruner{o.Meter, map[*query.Relation][]pruned{}}.prune(r, wanted{}.add(query.IDs(r.Visible())...))
 }
 
 // pruner records its results, which keeps a shared relation shared if all readers require the same columns.
 type pruner struct {
-	meter   *budget.Meter
-	version planversion.Version
-	done    map[*query.Relation][]pruned
+	meter *budget.Meter
+	done  map[*query.Relation][]pruned
 }
 
 type pruned struct {
@@ -138,14 +136,11 @@ func (p pruner) pruneOperation(r *query.Relation, w wanted) *query.Relation {
 			n.Number = ""
 		}
 		delete(in, op.Number)
-		var filterKeys []string
-		if p.version.Has(planversion.ExpiryOrder) {
-			n.In, filterKeys = op.InputWithFilterKeys()
-		}
-		n.In = p.trimmed(n.In, in.add(filterKeys...))
+		input, filterKeys := op.InputWithFilterKeys()
+		n.In = p.trimmed(input, in.add(filterKeys...))
 		out.Columns = slices.Clone(n.In.Columns)
 		for i := range out.Columns { // a window top-N emits rows after the watermark has passed their other times
-			if c := &out.Columns[i]; op.Close != "" && c.ID != op.Close && p.version.Has(planversion.WindowRankTimes) {
+			if c := &out.Columns[i]; op.Close != "" && c.ID != op.Close {
 				c.Time = false
 			}
 		}
@@ -257,7 +252,7 @@ func (p pruner) pruneOver(out *query.Relation, op *query.Over, w wanted) *query.
 	n.In = p.trimmed(op.In, in)
 	columns := slices.Clone(n.In.Columns)
 	for i, c := range columns {
-		if before := out.Find(c.ID); before != nil && p.version.Has(planversion.WindowRankTimes) {
+		if before := out.Find(c.ID); before != nil {
 			columns[i].Time = c.Time && before.Time
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -51,9 +50,7 @@ func (p pusher) push(r *query.Relation, conditions []*expr.Node) (out *query.Rel
 		p.Meter.Hold(len(r.Columns), query.ColumnBytes)
 	}
 	out, rest = p.pushInto(r, conditions)
-	if len(conditions) == 0 || p.Version.Has(planversion.BoundedRewrites) {
-		earlier = append(earlier, pushed{slices.Clone(conditions), slices.Clone(rest), out})
-	}
+	earlier = append(earlier, pushed{slices.Clone(conditions), slices.Clone(rest), out})
 	p.done[r] = earlier
 	return out, rest
 }

@@ -4,16 +4,14 @@
 // the columns and their order, because some operations find columns by position. Relations can be shared
 // within a plan, so a rule copies a relation instead of modifying it.
 //
-// To add a rule, write a file with a function of type Rewrite and add it to a list below. The rules of a
-// released plan version are frozen, because they determine operator IDs and state layouts.
+// To add a rule, write a file with a function of type Rewrite and add it to a list below. A running
+// pipeline keeps its stored plan, so a new rule affects it only at its next edit.
 package rules
 
 import (
 	"slices"
 	"strconv"
 
-	"github.com/weirstream/weir/platform/plan/legacy"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -29,14 +27,8 @@ type Rule struct {
 	Rewrite Rewrite
 }
 
-var version1 = []Rule{
-	{"push-comparisons", func(_ *Optimizer, r *query.Relation) *query.Relation { return legacy.PushComparisons(r) }},
-	{"identify-awaiting-rows", identifyAwaitingRows},
-	{"prune-columns", pruneColumns},
-}
-
 // clauseRules determine the kind of each join, and with it the time attributes and the changelog mode.
-// Until extract-join-keys has run, the keys of a version 2 join are part of its condition.
+// Until extract-join-keys has run, the keys of a join are part of its condition.
 var clauseRules = slices.Concat([]Rule{
 	{"normalize-conditions", normalizeConditions},
 	{"simplify-outer-joins", simplifyOuterJoins},
@@ -58,7 +50,7 @@ var joinRules = []Rule{
 	{"order-semi-joins", orderSemiJoins},
 }
 
-var version2 = slices.Concat(clauseRules, []Rule{
+var statementRules = slices.Concat(clauseRules, []Rule{
 	{"split-disjunctions", splitDisjunctions},
 	{"transitive-filters", transitiveFilters},
 	{"push-temporal-filters", pushTemporalFilters},
@@ -78,11 +70,10 @@ var version2 = slices.Concat(clauseRules, []Rule{
 	{"scan-ranges", scanRanges},
 })
 
-// Optimizer applies the rules of a plan version to one statement.
+// Optimizer applies the rules to one statement.
 type Optimizer struct {
-	Version planversion.Version
-	Batch   bool
-	Zone    string // the session time zone
+	Batch bool
+	Zone  string // the session time zone
 	// Materialized is set if the statement defines a materialized view.
 	Materialized bool
 	// Rows estimates the number of rows of a bounded table. It returns 0 if the size is unknown. If Rows is nil,
@@ -104,9 +95,6 @@ type Optimizer struct {
 // them depend on the result: a window, for example, requires the time attribute that only an interval
 // join preserves.
 func (o *Optimizer) OptimizeClause(r *query.Relation) *query.Relation {
-	if !o.Version.Has(planversion.Optimizer) {
-		return r
-	}
 	if o.endsLongChain(r) {
 		return r
 	}
@@ -120,9 +108,6 @@ const maxChain = 32
 
 // endsLongChain reports whether a relation is the last of more than maxChain calculations over each other.
 func (o *Optimizer) endsLongChain(r *query.Relation) bool {
-	if !o.Version.Has(planversion.BoundedRewrites) {
-		return false
-	}
 	for range maxChain + 1 {
 		c, ok := r.Op.(*query.Calc)
 		if !ok {
@@ -135,10 +120,7 @@ func (o *Optimizer) endsLongChain(r *query.Relation) bool {
 
 // Optimize rewrites the plan of a complete statement.
 func (o *Optimizer) Optimize(r *query.Relation) *query.Relation {
-	if !o.Version.Has(planversion.Optimizer) {
-		return o.apply(version1, r)
-	}
-	return o.apply(version2, r)
+	return o.apply(statementRules, r)
 }
 
 // column returns a new hidden column. SQL text cannot contain the first character of its ID.

@@ -3,7 +3,6 @@ package rules
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -11,7 +10,7 @@ import (
 // simplifyOuterJoins stops an outer join from padding an input with NULLs if a condition above the join
 // discards the padded rows.
 func simplifyOuterJoins(o *Optimizer, root *query.Relation) *query.Relation {
-	if o.Version.Has(planversion.BoundedRewrites) && !root.Contains((*query.Relation).IsOuterJoin) {
+	if !root.Contains((*query.Relation).IsOuterJoin) {
 		return root // the rewrite would give each reader of a shared relation its own copy
 	}
 	return traverse(root, func(r *query.Relation, visit func(*query.Relation) *query.Relation) *query.Relation {
@@ -55,7 +54,7 @@ func (o *Optimizer) simplifyBelow(r *query.Relation, conditions []*expr.Node, vi
 			inputs[side] = descend(in, below)
 		}
 		j.Left, j.Right = inputs[0], inputs[1]
-		if out := r.With(&j); j.Within == nil || !changesWindow(r, out) || !o.Version.Has(planversion.StableWindows) {
+		if out := r.With(&j); j.Within == nil || !changesWindow(r, out) {
 			return out
 		}
 	}

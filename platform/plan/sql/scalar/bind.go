@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -34,12 +33,6 @@ type Binder struct {
 	Before func(e syntax.Expr) (*expr.Node, *syntax.Error)
 	// Functions returns a UDF by its uppercase name. It can be nil.
 	Functions func(name string) *Function
-	// PlanVersion enables the corrections that would change the plans of version 1.
-	PlanVersion planversion.Version
-	// Ignored, if set, receives the errors for syntax that plan version 1 ignores, and binding continues.
-	Ignored func(*syntax.Error)
-	// Lossless avoids implicit casts that change a value. Plan version 2 implies it.
-	Lossless bool
 	// Strict makes overflows and invalid dates row errors.
 	Strict bool
 	// Warn, if set, receives warnings about implicit casts.
@@ -178,7 +171,7 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 			return b.Bind(parts)
 		}
 	}
-	if e.Operator && name == "<>" && b.PlanVersion.Has(planversion.Optimizer) {
+	if e.Operator && name == "<>" {
 		if parts := byParts(e.Span, e.Args[0], e.Args[1]); parts != nil {
 			return b.Bind(syntax.Operator(e.Span, "NOT", parts))
 		}
@@ -351,19 +344,11 @@ func (b *Binder) cast(e *syntax.Cast) (*expr.Node, *syntax.Error) {
 	if e.Try {
 		cast = coercion.TryCast
 	}
-	n, problem := cast(value, b.timePrecision(to).Or(value.Type.Nullable))
+	n, problem := cast(value, to.Or(value.Type.Nullable))
 	if problem != nil {
 		return nil, refuse(e, "", "%v", problem)
 	}
 	return fold(n), nil
-}
-
-// timePrecision returns the type of a literal or a cast. In plan version 1, as in Flink, a TIME has whole seconds.
-func (b *Binder) timePrecision(t sqltype.Type) sqltype.Type {
-	if t.Kind == sqltype.Time && !b.PlanVersion.Has(planversion.ExactTypes) {
-		t.Precision = 0
-	}
-	return t
 }
 
 func (b *Binder) caseOf(e *syntax.Case) (*expr.Node, *syntax.Error) {

@@ -38,7 +38,7 @@ func (b *Binder) literal(e *syntax.Literal) (*expr.Node, *syntax.Error) {
 		return nil, refuse(e, "round the value to microseconds", "'%s' has more than %d fractional digits", e.Text, maxTimePrecision)
 	}
 	to := map[string]sqltype.Type{"DATE": sqltype.Of(sqltype.Date), "TIME": sqltype.TimeOf(sqltype.Time, fraction(e.Text)), "TIMESTAMP": sqltype.TimeOf(sqltype.Timestamp, fraction(e.Text))}[e.Kind]
-	if n, err := expr.Cast(expr.Text(e.Text), b.timePrecision(to), ""); err == nil && n.Op == expr.OpConstant && !n.Value.Null && (e.Kind == "TIME" || dayExists(e.Text)) {
+	if n, err := expr.Cast(expr.Text(e.Text), to, ""); err == nil && n.Op == expr.OpConstant && !n.Value.Null && (e.Kind == "TIME" || dayExists(e.Text)) {
 		return n, nil
 	}
 	example := map[string]string{"DATE": "2024-02-29", "TIME": "13:45:59", "TIMESTAMP": "2024-02-29 13:45:59"}[e.Kind]

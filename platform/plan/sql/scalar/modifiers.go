@@ -41,10 +41,7 @@ func (b *Binder) CheckModifiers(c *syntax.Call) *syntax.Error {
 	case !aggregate && len(c.Order) > 0:
 		return refuse(c, "", "ORDER BY is not allowed because %s is not a supported aggregate function", name)
 	case !aggregate && (c.Distinct || c.Filter != nil):
-		if b.Ignored == nil {
-			return notAnAggregate(c)
-		}
-		b.Ignored(notAnAggregate(c))
+		return notAnAggregate(c)
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package scalar
 
 import (
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -9,7 +8,7 @@ import (
 
 // Coercion returns the rules for the implicit casts in an expression.
 func (b *Binder) Coercion(at syntax.Node) expr.Coercion {
-	c := expr.Coercion{Zone: b.Zone, Strict: b.Strict, Collate: b.Collate, Lossless: b.Lossless || b.PlanVersion.Has(planversion.ExactTypes), Corrected: b.PlanVersion.Has(planversion.CorrectedValues)}
+	c := expr.Coercion{Zone: b.Zone, Strict: b.Strict, Collate: b.Collate}
 	if b.Warn != nil {
 		c.Warn = func(message, hint string) { b.Warn(at, message, hint) }
 	}
@@ -23,7 +22,6 @@ func (b *Binder) argument(at syntax.Expr, name string, arg *expr.Node, to sqltyp
 	from, nested := arg.Type, arg.Type.Kind.Nested() && arg.Type.Kind == to.Kind
 	var err error
 	switch {
-	case !b.PlanVersion.Has(planversion.ExactTypes):
 	case nested && sameColumns(from, to):
 	case nested && Holds(to, from):
 		arg, err = expr.Cast(arg, to.Or(from.Nullable), b.Zone)

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -34,7 +33,7 @@ func TestArgumentsAreNotNarrowedSilently(t *testing.T) {
 			t.Fatal(invalid)
 		}
 		e.(*syntax.Cast).Value.(*syntax.Cast).Argument = "the argument"
-		n, err := (&Binder{Scope: nothing{}, Zone: "UTC", PlanVersion: planversion.V2}).Bind(e)
+		n, err := (&Binder{Scope: nothing{}, Zone: "UTC"}).Bind(e)
 		got := failed // a cast that fails is not folded
 		if err != nil && strings.Contains(err.Message, "the argument has type") {
 			got = rejected

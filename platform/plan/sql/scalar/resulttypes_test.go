@@ -8,7 +8,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -37,7 +36,7 @@ func (c constantColumns) evaluate(text string) *expr.Node {
 	if invalid != nil {
 		return nil
 	}
-	n, invalid := (&Binder{Scope: c, Zone: "UTC", PlanVersion: planversion.V2}).Bind(e)
+	n, invalid := (&Binder{Scope: c, Zone: "UTC"}).Bind(e)
 	if invalid != nil {
 		return nil
 	}

@@ -3,7 +3,6 @@ package scalar
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -40,9 +39,7 @@ func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	if _, constructs := e.(*syntax.Items); constructs && b.Meter != nil {
 		AdmitType(b.Meter, &n.Type)
 	}
-	if b.PlanVersion.Has(planversion.SharedOperands) {
-		n = expr.Share(n, &b.sizes)
-	}
+	n = expr.Share(n, &b.sizes)
 	size := b.sizes.Of(n)
 	if size.Nodes > MaxExpandedNodes {
 		return nil, refuse(e, SplitHint, "the expression exceeds the limit of %d operations after CASE, IN, BETWEEN and NULLIF have repeated their operands", MaxExpandedNodes)
@@ -63,7 +60,7 @@ func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 // bindOnce makes all comparisons of a simple CASE use one result for its operand, even if that contains a subquery. The result
 // depends on the current guards, so it is discarded when the caller calls done.
 func (b *Binder) bindOnce(operand syntax.Expr) (done func()) {
-	if operand == nil || !b.PlanVersion.Has(planversion.SharedOperands) {
+	if operand == nil {
 		return func() {}
 	}
 	b.operands = append(b.operands, operand)

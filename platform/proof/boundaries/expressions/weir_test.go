@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
@@ -70,7 +69,7 @@ func (s scope) bind(sql string) (*expr.Node, error) {
 	if problem != nil {
 		return nil, errors.New(problem.Message)
 	}
-	bound, problem := (&scalar.Binder{Scope: s, Zone: "UTC", Functions: s.functions, PlanVersion: planversion.Latest}).Bind(parsed)
+	bound, problem := (&scalar.Binder{Scope: s, Zone: "UTC", Functions: s.functions}).Bind(parsed)
 	if problem != nil {
 		return nil, errors.New(problem.Message)
 	}

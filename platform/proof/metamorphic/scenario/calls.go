@@ -118,9 +118,6 @@ func (g *generator) withWindowFunctions(s stream, r model.Relation, lookAhead bo
 			}
 		}
 		r.Calls, types = append(r.Calls, c), append(types, t)
-		if g.c.Options.PlanVersion == 2 && lookAhead && r.Kind == "ROWS" && r.Size == 0 && s.key == nil {
-			break // a second operator can order equal rows differently
-		}
 	}
 	return s.then(r, types...)
 }

@@ -39,8 +39,6 @@ const (
 // Options are the settings that must not affect the results. Zero values are the simplest choices.
 type Options struct {
 	Mode Mode `json:",omitempty"`
-	// PlanVersion is 0 for the latest version.
-	PlanVersion int `json:",omitempty"`
 	// Sentinels closes the last windows with later rows instead of the end of the input.
 	Sentinels bool `json:",omitempty"`
 	// Idleness selects the default policy for partitions without records, instead of waiting for them.
@@ -211,21 +209,16 @@ func (c *Case) ProvenKey(r *model.Relation) []int {
 			return t.Key
 		}
 	case model.Aggregate:
-		if !r.IsGlobal() && (r.Inputs[0].Op != model.Window || c.Options.PlanVersion != 2) {
+		if !r.IsGlobal() {
 			return model.Sequence(len(r.Keys))
 		}
 	case model.Filter:
-		if c.Options.PlanVersion != 2 || !r.Where.Contains(model.OpNow) {
-			return c.ProvenKey(r.Inputs[0])
-		}
+		return c.ProvenKey(r.Inputs[0])
 	case model.Project:
-		if c.Options.PlanVersion != 2 || !hasClockColumn(r) {
-			return project(stream{Relation: r.Inputs[0], key: c.ProvenKey(r.Inputs[0])}, r.Exprs).key
-		}
+		return project(stream{Relation: r.Inputs[0], key: c.ProvenKey(r.Inputs[0])}, r.Exprs).key
 	case model.Join:
-		if left, right := r.Inputs[0], r.Inputs[1]; c.Options.PlanVersion != 2 {
-			return pair{left: stream{Relation: left, key: c.ProvenKey(left)}, right: stream{Relation: right, key: c.ProvenKey(right)}}.joined(r.Kind, r.Where).key
-		}
+		left, right := r.Inputs[0], r.Inputs[1]
+		return pair{left: stream{Relation: left, key: c.ProvenKey(left)}, right: stream{Relation: right, key: c.ProvenKey(right)}}.joined(r.Kind, r.Where).key
 	}
 	return nil
 }

@@ -46,12 +46,8 @@ func (g *generator) withClockCondition(depth int) (s stream, where *model.Expr, 
 	isBounded := func(r *model.Relation) bool {
 		return r.Op == model.Values || r.Op == model.Scan && g.c.Tables[r.Table].Form == model.Static
 	}
-	// The condition can move to a bounded input. In plan version 2 it is not maintained there, and a TTL removes its matches.
-	if len(due) == 0 || s.Contains(isBounded) && (o.PlanVersion == 2 || o.TTL == ShortTTL) {
-		return stream{}, nil, false
-	}
-	// If it moves to a joined updating table, plan version 2 applies the TTL to that table's rows.
-	if o.PlanVersion == 2 && o.TTL == ShortTTL && s.Has(model.Join) && s.Contains(readsUpdatingTable) {
+	// The condition can move to a bounded input, where a TTL removes its matches.
+	if len(due) == 0 || s.Contains(isBounded) && o.TTL == ShortTTL {
 		return stream{}, nil, false
 	}
 	c := s.column(pick(g, due...))
@@ -73,7 +69,7 @@ func (g *generator) temporalFilter(depth int) stream {
 	if keys := g.groupKeys(s); g.oneIn(8) && len(keys) > 0 {
 		return grouped(s, keys, model.Call{Function: "COUNT", Column: -1, Filter: where})
 	}
-	s.transient = ceases || s.transient && g.c.Options.PlanVersion != 2
+	s.transient = ceases || s.transient
 	return s.then(model.Relation{Op: model.Filter, Where: where})
 }
 
@@ -95,9 +91,6 @@ func (g *generator) arrivalOrder(int) stream {
 	s = s.with(model.Apply("processing time", instant))
 	switch g.IntN(3) {
 	case 0:
-		if g.c.Options.PlanVersion == 2 { // it can retract the wrong one of two equal rows
-			break
-		}
 		s = s.then(model.Relation{Op: model.Filter, Where: g.recent(s.column(model.Due))})
 		s.transient = true
 	case 1: // the order between the inputs is unspecified, so each key is in only one of them
@@ -141,8 +134,7 @@ func (c *Case) MayFreezeClock() bool {
 	unsupported := func(r *model.Relation) bool {
 		readsColumn := slices.ContainsFunc(r.Inputs, func(in *model.Relation) bool { return in.Contains(hasClockColumn) })
 		return slices.ContainsFunc(conditions(r), wraps) || slices.ContainsFunc(r.Exprs, testsClockForNull) ||
-			readsColumn && slices.ContainsFunc(r.Calls, dependsOnOrder) ||
-			c.Options.PlanVersion == 2 && (readsColumn || readsClock(r) && r.Op != model.Filter && r.Has(model.Window))
+			readsColumn && slices.ContainsFunc(r.Calls, dependsOnOrder)
 	}
 	return slices.ContainsFunc(c.Queries, func(q Query) bool { return q.Relation.Contains(unsupported) })
 }

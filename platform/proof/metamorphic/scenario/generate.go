@@ -78,7 +78,7 @@ func Generate(seed uint64, target Target, functions *Functions) *Case {
 	}
 	for len(g.c.Queries) == 0 || g.c.Options.Mode != AdHoc && len(g.c.Queries) < 3 && g.oneIn(3) {
 		s, q := g.output()
-		if g.allows(s) && q.Specified(g.ev) && !g.hasVersion2Fault(q) && (g.c.Options.TTL != LongTTL || q.Output == View) {
+		if g.allows(s) && q.Specified(g.ev) && (g.c.Options.TTL != LongTTL || q.Output == View) {
 			g.c.Queries = append(g.c.Queries, q)
 		} else if len(g.c.Queries) == 0 {
 			g.isImpure, g.callsImpure, g.hasHandoff = false, false, false
@@ -145,7 +145,7 @@ func (g *generator) operations() []func(depth int) stream {
 	}
 	add(1, true, g.windowAggregate, g.windowAggregate, g.windowTopN, g.windowJoin, g.intervalJoin, g.timeOver, g.deduplicate, g.temporalJoin, g.lookupJoin, g.singleValue, g.windowOver)
 	add(1, g.target != Reference, g.match)
-	add(1, g.target == Worker && o.PlanVersion != 2, g.roundTrip)
+	add(1, g.target == Worker, g.roundTrip)
 	add(3, g.target == Server, g.handoff)
 	add(4, g.hasUDFs, g.userFunction, g.userFunction, g.nonDeterministic)
 	add(8, g.hasLateRows, g.lateRows)
@@ -236,7 +236,7 @@ func (g *generator) scan(table int) stream {
 		s.time, s.ordered = model.EventTime, t.Partitions == 1 && g.c.Options.Mode == Streaming && g.target == Worker
 	case model.Static:
 	default:
-		s.updating, s.transient = true, g.c.Options.PlanVersion != 2
+		s.updating, s.transient = true, true
 	}
 	return s
 }

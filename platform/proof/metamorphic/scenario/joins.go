@@ -210,7 +210,7 @@ func (g *generator) temporalJoin(depth int) stream {
 		return stream{}
 	}
 	time := s.time
-	if keys := g.groupKeys(s); g.c.Options.PlanVersion != 2 && g.oneIn(3) && s.hasUniqueTimes(keys) { // a changelog with a time attribute
+	if keys := g.groupKeys(s); g.oneIn(3) && s.hasUniqueTimes(keys) { // a changelog with a time attribute
 		s.key = append([]int{}, keys...)
 		latest := model.Relation{Op: model.TopN, Kind: "ROW_NUMBER", Keys: keys, Order: []model.SortKey{{Column: time, Descending: true}}, Limit: 1}
 		s = g.measured(s.then(latest).retracting())
@@ -219,7 +219,7 @@ func (g *generator) temporalJoin(depth int) stream {
 }
 
 func (g *generator) lookupJoin(depth int) stream {
-	return g.asOf(g.stream(depth, func(s stream) bool { return !s.updating || g.c.Options.PlanVersion != 2 }), len(g.c.Tables)-1, -1)
+	return g.asOf(g.stream(depth, func(stream) bool { return true }), len(g.c.Tables)-1, -1)
 }
 
 func (g *generator) asOf(s stream, table, time int) stream {

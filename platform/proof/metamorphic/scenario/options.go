@@ -41,7 +41,7 @@ func (g *generator) options() Options {
 		Mode: pick(g, Streaming, Streaming, Streaming, Streaming, Batch, AdHoc), Parallelism: pick(g, 1, 2, 2, 3),
 		Spelling: g.Uint64N(4), Wire: g.oneIn(2), FetchRows: pick(g, 0, 1, 3, 16), LoadSteps: pick(g, 0, 3, 6), Memory: pick(g, "disk", "tiny"),
 	}
-	o.LazyRestore, o.PlanVersion = g.oneIn(2), pick(g, 0, 0, 0, 2)
+	o.LazyRestore = g.oneIn(2)
 	if g.focus = g.chooseFocus(); g.focus >= onShortTTL {
 		o.Mode = Streaming
 	}
@@ -79,8 +79,8 @@ func (g *generator) applyFocus(o *Options) {
 		o.TTL = LongTTL
 	case onClock:
 		o.TTL = pick(g, "", UnreachedTTL)
-	case onIdleness: // in plan version 2, a subquery with time bounds is wrong if an input is idle
-		o.Quiet, o.Sentinels, o.Idleness, o.SinkRows, o.PlanVersion = true, true, true, 0, 0
+	case onIdleness:
+		o.Quiet, o.Sentinels, o.Idleness, o.SinkRows = true, true, true, 0
 	default:
 	}
 }

@@ -31,7 +31,7 @@ func (g *generator) query(s stream) Query {
 	switch {
 	case g.c.Options.Mode == AdHoc:
 		q.Output = Result
-	case g.c.Options.TTL == ShortTTL && q.Output == View && (!s.transient || g.c.Options.PlanVersion != 2 && s.Contains(readsUpdatingTable)):
+	case g.c.Options.TTL == ShortTTL && q.Output == View && (!s.transient || s.Contains(readsUpdatingTable)):
 		q.Output = ChangelogSink
 	case !s.updating && g.oneIn(2) && g.target != Server: // an edit cannot correct an append-only sink
 		q.Output = AppendSink
@@ -81,7 +81,7 @@ func (g *generator) repeatedKeys() (stream, Query) {
 			s = s.with(recent)
 		} else {
 			s = s.then(model.Relation{Op: model.Filter, Where: recent})
-			if g.c.Options.PlanVersion != 2 && g.oneIn(2) { // only their omitted times distinguish equal rows
+			if g.oneIn(2) { // only their omitted times distinguish equal rows
 				flag := model.Apply("is null", boolean, s.column(g.IntN(len(s.Types))))
 				s, key = s.with(flag).only(append(key, len(s.Types))), model.Sequence(len(key))
 			}

@@ -86,7 +86,6 @@ func (o Options) settings(pipeline string) (statements []string) {
 		}
 	}
 	set(true, "pipeline.name", pipeline)
-	set(o.PlanVersion != 0, "pipeline.plan-version", o.PlanVersion)
 	set(o.Mode != Streaming, "execution.runtime-mode", Batch)
 	set(o.Parallelism > 1, "parallelism.default", o.Parallelism)
 	set(!o.Idleness, "table.exec.source.idle-timeout", "0 s")

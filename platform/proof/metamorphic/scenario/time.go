@@ -69,7 +69,7 @@ func (g *generator) aggregateWindows(in stream, window model.Relation) stream {
 	for _, c := range r.Keys {
 		r.Types = append(r.Types, s.Types[c])
 	}
-	if (window.Kind != "SESSION" || g.c.Options.PlanVersion != 2 && !g.c.Options.EarlyFire) && g.oneIn(5) {
+	if (window.Kind != "SESSION" || !g.c.Options.EarlyFire) && g.oneIn(5) {
 		in = g.measured(s) // aggregates can read the window's bounds
 	}
 	g.addCalls(r, in, false)
@@ -175,14 +175,12 @@ func (g *generator) pattern(s stream) stream {
 		}
 		if n > 1 && !g.oneIn(3) {
 			bounds := pick(g, [2]int{1, 0}, [2]int{1, 3}, [2]int{2, 0}, [2]int{0, 0}, [2]int{0, 1}, [2]int{0, 2})
-			// In plan version 2, a reluctant variable is not preferred to take fewer rows. That is a known fault.
-			v.Min, v.Max, v.Reluctant = bounds[0], bounds[1], g.oneIn(4) && (n == 2 || g.c.Options.PlanVersion != 2)
+			v.Min, v.Max, v.Reluctant = bounds[0], bounds[1], g.oneIn(4)
 			// With two variables that are not greedy, several matches can end at the same row.
 			if hasChoice && !v.Greedy() {
 				v.Max, v.Reluctant = 2, false
 			}
-			// In plan version 2, the quantifier * is not greedy. That is a known fault.
-			if hasChoice = hasChoice || !v.Greedy(); len(r.Pattern) == 0 || v.Max == 0 && !v.Reluctant && g.c.Options.PlanVersion == 2 {
+			if hasChoice = hasChoice || !v.Greedy(); len(r.Pattern) == 0 {
 				v.Min = max(v.Min, 1)
 			}
 			v.Reluctant = v.Reluctant && (v.Min != v.Max || v.Max == 0)

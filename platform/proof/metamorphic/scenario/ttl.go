@@ -52,7 +52,7 @@ func (g *generator) mixedLifetimes(depth int) stream {
 }
 
 // approximate returns an aggregation of an updating table. It is approximate if the table's rows outlive state that they
-// have contributed to: in plan version 2, or after a join with an append-only stream.
+// have contributed to: after a join with an append-only stream.
 func (g *generator) approximate() Query {
 	s := g.measured(g.scan(UpdatingTable))
 	if g.oneIn(2) {

@@ -104,7 +104,7 @@ func grouped(s stream, keys []int, calls ...model.Call) stream {
 func (g *generator) nonDeterministic(depth int) stream {
 	s := g.argumentStream(depth)
 	n, function := len(s.Types), "ticket"
-	if (!s.updating || g.c.Options.PlanVersion != 2 && g.hasOrderedKey(s.Relation)) && g.oneIn(2) {
+	if (!s.updating || g.hasOrderedKey(s.Relation)) && g.oneIn(2) {
 		function = "uuid"
 	}
 	g.isImpure = true

@@ -16,7 +16,7 @@ var (
 	double  = model.Of(model.Double)
 	text    = model.Of(model.String)
 	instant = model.Type{Kind: model.TimestampLTZ, Precision: 3}
-	// wide strings are only passed on, because keys have a low limit in plan version 2.
+	// wide strings are only passed on.
 	wide = model.Type{Kind: model.String, Opaque: true}
 )
 
@@ -106,9 +106,9 @@ func (g *generator) nonNull(t model.Type) model.Value {
 	return g.nested(t)
 }
 
-// hasWideKeys reports whether any string can exceed the key size of plan version 2.
+// hasWideKeys reports whether any string can be a long key.
 func (g *generator) hasWideKeys() bool {
-	return g.focus == onLongValues && g.c.Options.PlanVersion != 2 && g.scale == 1
+	return g.focus == onLongValues && g.scale == 1
 }
 
 func (g *generator) float(t model.Type) float64 {

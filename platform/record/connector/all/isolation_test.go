@@ -56,7 +56,7 @@ var accesses = map[string][]access{
 	"postgres-cdc":  {{"source", `"url":"postgres://{host}/db","username":"u","table":"t","key":"key"`}},
 	"mysql":         {{"source sink lookup", `"url":"mysql://{host}/db","username":"u","table":"t"`}},
 	"mysql-cdc":     {{"source", `"url":"mysql://{host}/db","username":"u","table":"t","key":"key"`}},
-	"redis":         {{"source sink", `"url":"redis://{host}","stream":"s"`}, {"lookup", `"url":"redis://{host}","hashes":"h:","key":"key"`}},
+	"redis":         {{"source sink", `"url":"redis://{host}","stream":"s"`}, {"lookup", `"url":"redis://{host}","hash_prefix":"h:","key":"key"`}},
 	"elasticsearch": {{"source sink lookup", `"url":"http://{host}","index":"i","key":"key"`}},
 	"nats":          {{"source", `"url":"nats://{host}","stream":"s"`}, {"source sink", `"url":"nats://{host}","subject":"s"`}},
 	"nats-kv":       {{"source sink lookup", `"url":"nats://{host}","bucket":"b","key":"key"`}},

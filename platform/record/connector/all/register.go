@@ -55,13 +55,13 @@ var (
 		connector.RoleEnd:       {"bounded"},
 		connector.RoleEncoding: {
 			"format", "message", "header", "key_format", "key_columns", "key_prefix", "value_fields",
-			"time_unit", "null", "delimiter", "encoding", "empty_text", "any_text", "ignore_bad_values", "decimal", "dates",
+			"time_unit", "null", "delimiter", "encoding", "empty_as_string", "json_as_string", "ignore_bad_values", "decimal_separator", "date_order",
 		},
 	}
 )
 
 // ReleasedLocationOptions identified a table or a topic before options had roles. Stored digests depend on their order.
-var ReleasedLocationOptions = []string{"topic", "path", "database", "table", "index", "hashes", "stream", "subject", "exchange"}
+var ReleasedLocationOptions = []string{"topic", "path", "database", "table", "index", "hash_prefix", "stream", "subject", "exchange"}
 
 // withReleasedRoles returns a copy of a custom connector in which the options without a role behave as they did before
 // there were roles.

@@ -15,7 +15,7 @@ var DeliveryField = connector.Field{Name: "delivery", Also: []string{"sink.deliv
 	Choices: []connector.Choice{{Name: "exactly-once", Doc: "rows become visible when their checkpoint completes"}, {Name: AtLeastOnce, Doc: "rows may be written again after a failure, and appended rows become visible immediately"}}}
 
 // MarksField is the option that names the checkpoint table.
-var MarksField = connector.Field{Name: "marks", Renamed: "checkpoint_table", Type: connector.Text, Role: connector.RoleTuning, Public: true, Default: "weir_checkpoints",
+var MarksField = connector.Field{Name: "checkpoint_table", Type: connector.Text, Role: connector.RoleTuning, Public: true, Default: "weir_checkpoints",
 	Doc: "The table in which each task records its last committed checkpoint. It is created if it does not exist. Do not delete its rows while the " +
 		"corresponding pipelines exist."}
 

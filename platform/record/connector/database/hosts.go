@@ -41,8 +41,8 @@ type hostList struct {
 	last  atomic.Int32
 }
 
-// splitHosts returns a URL for each host of a URL such as postgres://a:1,b:2/shop.
-func splitHosts(text string) []string {
+// SplitHosts returns a URL for each host of a URL such as postgres://a:1,b:2/shop.
+func SplitHosts(text string) []string {
 	scheme, rest, _ := strings.Cut(text, "://")
 	end := strings.IndexAny(rest+"/", "/?#")
 	start := strings.LastIndexByte(rest[:end], '@') + 1
@@ -57,7 +57,7 @@ func splitHosts(text string) []string {
 func (u URL) readHosts(spec connector.Spec, text string, s *Server) (at *url.URL, err error) {
 	usual, _ := u.parts()
 	var hosts []host
-	for _, one := range splitHosts(text) {
+	for _, one := range SplitHosts(text) {
 		if at, err = url.Parse(one); err != nil || at.Scheme != usual.Scheme && !slices.Contains(u.Also, at.Scheme) || at.Hostname() == "" {
 			return nil, spec.Fault("url", "invalid database URL: expected a URL such as %s", u.Example) // the URL may contain a secret
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 )
@@ -17,14 +16,14 @@ func (s *Server) defaultTLSMode(hasCA bool) string {
 	if s.hosts != nil {
 		hosts = s.hosts.hosts
 	}
-	if hasCA || slices.ContainsFunc(hosts, func(h host) bool { return !isLoopback(h.name) }) {
+	if hasCA || slices.ContainsFunc(hosts, func(h host) bool { return !IsLoopback(h.name) }) {
 		return tlsVerify
 	}
 	return tlsPrefer
 }
 
-// isLoopback does not resolve names, because an attacker on the network could choose the answer.
-func isLoopback(name string) bool {
+// IsLoopback does not resolve names, because an attacker on the network could choose the answer.
+func IsLoopback(name string) bool {
 	ip, err := netip.ParseAddr(name)
 	return strings.EqualFold(name, "localhost") || err == nil && ip.IsLoopback()
 }
@@ -44,25 +43,4 @@ func (s *Server) ExplainCertificate(err error) error {
 func (s *Server) MissingTLS(err error) error {
 	return Permanent(err, "the database at %s does not support TLS; set sslmode to prefer to allow plaintext, or enable TLS on the server "+
 		"and set the ca option to its CA certificate", s.Address())
-}
-
-// tlsKinds are the names of the connectors and catalog types that have the option sslmode.
-var tlsKinds = []string{"postgres", "postgresql", "jdbc", "postgres-cdc", "postgres-mirror", "mysql", "mariadb", "mysql-cdc", "mariadb-cdc", "mysql-mirror"}
-
-// RequiresExplicitPrefer reports whether options that were stored while prefer was the default for every host must get
-// the option sslmode with that value to connect as before. kind is a connector or the type of a catalog, and option
-// returns the value of an option, or an empty string.
-func RequiresExplicitPrefer(kind string, option func(name string) string) bool {
-	text := strings.TrimPrefix(option("url"), "jdbc:")
-	_, query, _ := strings.Cut(text, "?")
-	if !slices.Contains(tlsKinds, kind) || option("sslmode") != "" || strings.Contains("&"+query, "&sslmode=") {
-		return false
-	}
-	if name := option("hostname"); name != "" {
-		return !isLoopback(name)
-	}
-	return slices.ContainsFunc(splitHosts(text), func(one string) bool {
-		at, err := url.Parse(one)
-		return err != nil || !isLoopback(at.Hostname())
-	})
 }

@@ -29,25 +29,21 @@ func TestTheDefaultTLSModeVerifiesAllHostsExceptLoopback(t *testing.T) {
 		}
 		return tlsVerify
 	}
-	for _, c := range []struct{ options, mode, stored string }{
-		{`{"url":"postgres://db/shop"}`, tlsVerify, tlsPrefer},
-		{`{"url":"jdbc:postgres://10.0.0.1:5/shop?target_session_attrs=any"}`, tlsVerify, tlsPrefer},
-		{`{"url":"postgres://localhost,db/shop"}`, tlsVerify, tlsPrefer},
-		{`{"url":"postgres://localhost.example.com/shop"}`, tlsVerify, tlsPrefer},
-		{`{"url":"postgres://localhost/shop","hostname":"db"}`, tlsVerify, tlsPrefer},
-		{`{"url":"postgres://LocalHost,127.0.0.2:1,[::1]/shop"}`, tlsPrefer, ""},
-		{`{"hostname":"::1","database":"shop"}`, tlsPrefer, ""},
-		{`{"url":"postgres://db/shop?sslmode=require"}`, tlsRequire, ""},
-		{`{"url":"postgres://db/shop","sslmode":"disable"}`, tlsDisable, ""},
+	for _, c := range []struct{ options, mode string }{
+		{`{"url":"postgres://db/shop"}`, tlsVerify},
+		{`{"url":"jdbc:postgres://10.0.0.1:5/shop?target_session_attrs=any"}`, tlsVerify},
+		{`{"url":"postgres://localhost,db/shop"}`, tlsVerify},
+		{`{"url":"postgres://localhost.example.com/shop"}`, tlsVerify},
+		{`{"url":"postgres://localhost/shop","hostname":"db"}`, tlsVerify},
+		{`{"url":"postgres://LocalHost,127.0.0.2:1,[::1]/shop"}`, tlsPrefer},
+		{`{"hostname":"::1","database":"shop"}`, tlsPrefer},
+		{`{"url":"postgres://db/shop?sslmode=require"}`, tlsRequire},
+		{`{"url":"postgres://db/shop","sslmode":"disable"}`, tlsDisable},
 	} {
 		options := map[string]string{"username": "u"}
 		json.Unmarshal([]byte(c.options), &options)
-		option := func(name string) string { return options[name] }
 		if got := modeOf(options); got != c.mode {
 			t.Errorf("%s: got %s, want %s", c.options, got, c.mode)
-		}
-		if RequiresExplicitPrefer("postgres", option) != (c.stored != "") || RequiresExplicitPrefer("redis", option) {
-			t.Errorf("%s: the stored options must get %q", c.options, c.stored)
 		}
 	}
 	if got := modeOf(map[string]string{"url": "postgres://u@localhost/shop", "ca": "${secret:ca}"}); got != tlsVerify {

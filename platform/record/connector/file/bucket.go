@@ -33,8 +33,8 @@ func checkPlace(spec connector.Spec, v connector.Values) error {
 		return spec.Fault("secret_key", "this option is required when access_key is set")
 	case reads && v.Duration("watch") > 0 && path == Stdio:
 		return spec.Fault("watch", "standard input cannot be watched for new files")
-	case reads && v.Flag("in_order") && v.Number("splits") > 1:
-		return spec.Fault("in_order", "ordered_names requires the files to be read by a single task; remove the splits option")
+	case reads && v.Flag("ordered_names") && v.Number("splits") > 1:
+		return spec.Fault("ordered_names", "ordered_names requires the files to be read by a single task; remove the splits option")
 	case reads && v.Number("splits") > maxLanes:
 		return spec.Fault("splits", "at most %d tasks can read the same directory", maxLanes)
 	}

@@ -98,12 +98,12 @@ func aboutSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, e
 		if err == nil && len(partition) > 0 {
 			err = sinkSpec.Fault("partition", "partitioning requires a directory; end the path with /")
 		}
-		if err == nil && (v.Has("compression") || v.Has("success_after")) {
+		if err == nil && (v.Has("compression") || v.Has("success_file_delay")) {
 			err = sinkSpec.Fault("path", "compression and success_file_delay require a directory; end the path with /")
 		}
 		traits.Single, traits.Guarantees = true, traits.Guarantees[1:]
 	}
-	if v.Duration("success_after") > 0 {
+	if v.Duration("success_file_delay") > 0 {
 		traits.Single = true
 	}
 	if err == nil && v.Has("compression") && formats.IsTable(FormatOf(v)) {
@@ -183,8 +183,8 @@ var sourceSpec = connector.Spec{
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns of a changelog format, separated by semicolons. If set, the files are read in name order, " +
 			"and each change replaces or deletes the row with its key. In SQL, declare a PRIMARY KEY instead."},
 		{Name: "watch", Also: []string{"source.monitor-interval"}, Type: connector.Duration, Role: connector.RoleProgress, Doc: "The interval, such as 10s, at which the source checks a directory for new files. If omitted, the source reads the existing files and finishes."},
-		{Name: "settle", Renamed: "min_file_age", Type: connector.Duration, Role: connector.RoleTuning, Default: "2s", Doc: "If watch is set, a local or HDFS file is read only after it has been unmodified for this long."},
-		{Name: "in_order", Renamed: "ordered_names", Type: connector.Flag, Role: connector.RoleProgress, Doc: "Set this option for a watched directory if the names of new files always sort after the existing names, for " +
+		{Name: "min_file_age", Type: connector.Duration, Role: connector.RoleTuning, Default: "2s", Doc: "If watch is set, a local or HDFS file is read only after it has been unmodified for this long."},
+		{Name: "ordered_names", Type: connector.Flag, Role: connector.RoleProgress, Doc: "Set this option for a watched directory if the names of new files always sort after the existing names, for " +
 			"example because they start with a timestamp. Weir then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
 		{Name: "splits", Type: connector.Number, Role: connector.RoleTuning, Default: "1", Doc: "The number of tasks that can read a watched directory in parallel. If set to 1, files are read in name order."},
 	}, bucketoptions.Fields, hdfsFields, formatoptions.ReadFields, []connector.Field{readExactStrings, formatoptions.ExactNumbersField, metadataField}),
@@ -207,7 +207,7 @@ var sinkSpec = connector.Spec{
 		{Name: "roll_bytes", Type: connector.Size, Role: connector.RoleTuning, Doc: "The file size at which the sink rolls over to a new file. This option applies only if the path is a directory.", Default: "8MiB"},
 		{Name: "roll_interval", Type: connector.Duration, Role: connector.RoleTuning, Doc: "How long a file stays open before the sink rolls over to a new file. This option applies only if the path is a directory.", Default: "10s"},
 		{Name: "compression", Type: connector.Text, Role: connector.RoleTuning, Doc: "The compression codec for text files that are written to a directory. By default, files are not compressed.", Choices: []connector.Choice{{Name: string(Gzip)}, {Name: string(Zstd)}}},
-		{Name: "success_after", Renamed: "success_file_delay", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration, Role: connector.RoleTuning,
+		{Name: "success_file_delay", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration, Role: connector.RoleTuning,
 			Doc: "How long the sink waits after the last row for a directory before it writes an empty _SUCCESS file to that directory. When the input ends, the sink writes this file to every directory. If this option is set, the sink runs as a single task. By default, no _SUCCESS files are written."},
 	}, bucketoptions.Fields, hdfsFields, formatoptions.WriteFields, []connector.Field{writeExactStrings}),
 }
@@ -266,7 +266,7 @@ func ReadSourceConfig(ctx context.Context, env connector.Env, v connector.Values
 		return cfg, err
 	}
 	cfg = SourceConfig{
-		Files: env.Files, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
+		Files: env.Files, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("min_file_age"), Lanes: int(v.Number("splits")), InOrder: v.Flag("ordered_names"),
 		Path: path, Keyed: len(options.Key) > 0, Schema: all, Records: rows, Metadata: metadata, Partitions: partitionColumns(v), ExactStrings: v.Flag(formatoptions.ExactStrings), Stdin: env.Stdin, Log: env.Log, Memory: env.Memory,
 		Text:       textfile.Options{Format: name, Header: SourceHeader(v), Said: options, Encoding: options.Encoding},
 		NewDecoder: func(o format.Options) (format.Decoder, error) { return formats.NewDecoder(name, rows, o) },
@@ -292,7 +292,7 @@ func openSink(_ context.Context, env connector.Env, v connector.Values, rows *sc
 		return nil, connector.InvalidConfig(err)
 	}
 	cfg := SinkConfig{
-		Files: env.Files, Bucket: place, Compression: Compression(v.Text("compression")), SuccessAfter: v.Duration("success_after"),
+		Files: env.Files, Bucket: place, Compression: Compression(v.Text("compression")), SuccessAfter: v.Duration("success_file_delay"),
 		Path: path, Schema: rows, Rows: all, Partition: partition, Guarantee: plan.Guarantee, Stdout: env.Stdout, Log: env.Log, Suffix: "." + name, Quoted: name == "csv",
 		RollBytes: int(v.Number("roll_bytes")), RollAfter: v.Duration("roll_interval"), ExactStrings: v.Flag(formatoptions.ExactStrings),
 		NewEncoder: func() (format.Encoder, error) { return formats.NewEncoder(name, rows, options) },

@@ -49,7 +49,7 @@ func (l lookout) left(ctx context.Context, left *connector.IdleSource) (*IdleSou
 	}
 	known, err := NewIdleSource(ctx, SourceConfig{
 		Files: l.env.Files, Bucket: place, Path: path, Partitions: partitionColumns(v), Log: l.env.Log,
-		Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
+		Watch: v.Duration("watch"), Settle: v.Duration("min_file_age"), Lanes: int(v.Number("splits")), InOrder: v.Flag("ordered_names"),
 	}, left.At)
 	left.Known = known
 	return known, err

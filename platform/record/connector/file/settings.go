@@ -16,7 +16,7 @@ func normalizeSource(s connector.Settings, _ *schema.Schema) {
 	}
 	if interval, err := duration.Parse(s.Text("watch")); err != nil || interval == 0 {
 		delete(s, "watch")
-		delete(s, "in_order")
+		delete(s, "ordered_names")
 	}
 	s.Rewrite("watch", func(string) string { return "true" }) // positions do not depend on the interval
 }

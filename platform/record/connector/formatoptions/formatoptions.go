@@ -14,7 +14,7 @@ import (
 // Columns is the format that writes typed columns.
 const Columns = "columns"
 
-// The options whose defaults depend on the plan version. See ADR 158.
+// The options that SQL enables for a new source or sink. See ADR 158.
 const (
 	FlexibleDates = "flexible_dates"
 	DecimalComma  = "decimal_comma"
@@ -52,14 +52,14 @@ var formatFields = []connector.Field{
 var ReadFields = append(slices.Clone(formatFields),
 	connector.Field{Name: "encoding", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The character encoding of the input, such as windows-1252. Set this option if the input is not UTF-8."},
 	connector.Field{Name: "fields", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The names of the CSV fields, separated by semicolons, for data without a header. The default is the columns in their declared order."},
-	connector.Field{Name: "empty_text", Renamed: "empty_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In CSV, reads an empty field of a string column as an " +
+	connector.Field{Name: "empty_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In CSV, reads an empty field of a string column as an " +
 		"empty string instead of NULL. In SQL, this is enabled automatically unless you set the null option."},
-	connector.Field{Name: "any_text", Renamed: "json_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Allows a string column to accept any JSON value. The column receives the value as JSON text."},
+	connector.Field{Name: "json_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Allows a string column to accept any JSON value. The column receives the value as JSON text."},
 	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In JSON and CSV, reads an invalid value as NULL if its column is nullable. Otherwise the record becomes a dead letter."},
 	connector.Field{Name: "on_truncate", Type: connector.Text, Role: connector.RoleTuning, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",
 		Choices: []connector.Choice{{Name: "fail", Doc: "the job fails"}, {Name: "skip", Doc: "the event is ignored, and the deleted rows remain in results"}}},
-	connector.Field{Name: "decimal", Renamed: "decimal_separator", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The decimal separator of numbers in CSV fields and JSON strings. If set, numbers may also contain thousands separators.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
-	connector.Field{Name: "dates", Renamed: "date_order", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The order of day and month in dates that end with the year, such as 01/02/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "day first"}, {Name: "mdy", Doc: "month first"}}},
+	connector.Field{Name: "decimal_separator", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The decimal separator of numbers in CSV fields and JSON strings. If set, numbers may also contain thousands separators.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
+	connector.Field{Name: "date_order", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The order of day and month in dates that end with the year, such as 01/02/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "day first"}, {Name: "mdy", Doc: "month first"}}},
 	connector.Field{Name: FlexibleDates, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: []schema.Kind{schema.Date32, schema.Time, schema.DateTime, schema.Timestamp},
 		Automatic: func(s connector.Settings) bool { return strings.HasSuffix(s.Text("format"), "-json") },
 		Doc:       "Makes a JSON changelog format without a key accept dates such as 2 Jan 2006, as the other text formats do."},
@@ -102,10 +102,10 @@ func headerOf(v connector.Values) string {
 // Of returns the format options in v.
 func Of(v connector.Values) format.Options {
 	return format.Options{
-		Header: headerOf(v), Fields: v.Text("fields"), Schema: v.Text("schema"), Message: v.Text("message"), AnyText: v.Flag("any_text"), Lenient: v.Flag("ignore_bad_values"),
+		Header: headerOf(v), Fields: v.Text("fields"), Schema: v.Text("schema"), Message: v.Text("message"), AnyText: v.Flag("json_as_string"), Lenient: v.Flag("ignore_bad_values"),
 		TimeUnit: format.Unit(v.Text("time_unit")), Encoding: v.Text("encoding"), Null: v.Text("null"), NullGiven: v.Has("null"),
-		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal"), Dates: v.Text("dates"), Spreadsheet: v.Flag("spreadsheet"),
-		EmptyText: v.Flag("empty_text"), FieldTypes: v.Text("field_types"), ExactNumbers: v.Flag(ExactNumbers), SkipTruncate: v.Text("on_truncate") == "skip",
+		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal_separator"), Dates: v.Text("date_order"), Spreadsheet: v.Flag("spreadsheet"),
+		EmptyText: v.Flag("empty_as_string"), FieldTypes: v.Text("field_types"), ExactNumbers: v.Flag(ExactNumbers), SkipTruncate: v.Text("on_truncate") == "skip",
 		StrictPresence: v.Flag(StrictPresenceField.Name), FlexibleDates: v.Flag(FlexibleDates), DecimalComma: v.Flag(DecimalComma), NonFinite: v.Flag(NonFinite),
 	}
 }

@@ -54,7 +54,7 @@ func TestASinkReplacesARevokedToken(t *testing.T) {
 
 func TestASourceReplacesARevokedToken(t *testing.T) {
 	issuer := oauthtest.New(t)
-	s, err := sourceOf(t, `"every":"100ms",`+protectedAPI(t, issuer, func(w http.ResponseWriter, _ *http.Request) {
+	s, err := sourceOf(t, `"poll_interval":"100ms",`+protectedAPI(t, issuer, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"n":%d,"s":"a"}`, issuer.Issued.Load())
 		issuer.Revoke()
 	}))

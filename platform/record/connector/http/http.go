@@ -57,7 +57,7 @@ var spec = connector.Spec{
 		{Name: "batch_rows", Type: connector.Number, Role: connector.RoleTuning, Default: "500", Doc: "The maximum number of rows per request."},
 		{Name: "batch_size", Type: connector.Size, Role: connector.RoleTuning, Default: "1MiB", Doc: "The maximum size of a request. A larger row is sent in a separate request."},
 		{Name: "timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "10s", Doc: "The response timeout."},
-		{Name: "retry_for", Renamed: "retry_timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How long to retry a request. After this time, the job restarts and keeps retrying."},
+		{Name: "retry_timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How long to retry a request. After this time, the job restarts and keeps retrying."},
 		{Name: connector.WaitForCheckpoint, Type: connector.Flag, Role: connector.RoleTuning, Doc: "Sends rows only after a checkpoint has stored them. " +
 			"The default is true, unless the pipeline has a fixed checkpoint interval."},
 		formatoptions.NonFiniteField,
@@ -109,7 +109,7 @@ func open(_ context.Context, env connector.Env, v connector.Values, rows *schema
 	}
 	s := &sink{
 		rows: rows, method: v.Text("method"), url: u.String(), host: u.Scheme + "://" + u.Host, body: v.Text("body"), header: http.Header{},
-		batchRows: int(v.Number("batch_rows")), batchSize: int(v.Number("batch_size")), retryFor: v.Duration("retry_for"), nonFinite: v.Flag(formatoptions.NonFinite),
+		batchRows: int(v.Number("batch_rows")), batchSize: int(v.Number("batch_size")), retryFor: v.Duration("retry_timeout"), nonFinite: v.Flag(formatoptions.NonFinite),
 	}
 	if s.body == row {
 		s.batchRows = 1

@@ -246,7 +246,7 @@ func TestAnUnresponsiveConnectionTimesOut(t *testing.T) {
 func TestALongOutageFailsTheAttempt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
-		w, err := writerOf(t, func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no route") }, `{"url":"https://server/secret","retry_for":"1m"}`)
+		w, err := writerOf(t, func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("no route") }, `{"url":"https://server/secret","retry_timeout":"1m"}`)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,7 +19,7 @@ func TestAPolledResponseIsReserved(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, body) }))
 	defer server.Close()
 	spec := connector.Spec{Fields: sourceSpec.Fields}
-	options, err := spec.Read([]byte(`{"url":"` + server.URL + `","every":"1h","timeout":"1m"}`))
+	options, err := spec.Read([]byte(`{"url":"` + server.URL + `","poll_interval":"1h","timeout":"1m"}`))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,8 +23,8 @@ var sourceSpec = messaging.SourceSpec{
 		"After a restart or a failed request, this applies to the last 16,384 rows of that response.",
 	Fields: append([]connector.Field{
 		{Name: "url", Type: connector.Text, Role: connector.RoleSelection, Required: true, Doc: "The URL to read, such as https://example.com/orders?after={after}."},
-		{Name: "every", Renamed: "poll_interval", Type: connector.Duration, Role: connector.RoleProgress, Doc: "The polling interval. If omitted, the source reads server-sent events (text/event-stream)."},
-		{Name: "after", Renamed: "cursor_field", Type: connector.Text, Role: connector.RoleSelection, Default: "id", Doc: "The field whose value replaces {after}. The value is empty until the first row is read."},
+		{Name: "poll_interval", Type: connector.Duration, Role: connector.RoleProgress, Doc: "The polling interval. If omitted, the source reads server-sent events (text/event-stream)."},
+		{Name: "cursor_field", Type: connector.Text, Role: connector.RoleSelection, Default: "id", Doc: "The field whose value replaces {after}. The value is empty until the first row is read."},
 		{Name: "items", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The field that contains the array of rows, if the response is an object. Use dots for nested fields."},
 		{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for the Authorization header."},
 		{Name: "headers.#", Type: connector.Text, Role: connector.RoleAccess, Doc: "A header to add to every request."},
@@ -54,7 +54,7 @@ type asker struct {
 }
 
 func openReading(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
-	a := &asker{url: v.Text("url"), timeout: v.Duration("timeout"), every: v.Duration("every"), after: v.Text("after")}
+	a := &asker{url: v.Text("url"), timeout: v.Duration("timeout"), every: v.Duration("poll_interval"), after: v.Text("cursor_field")}
 	u, err := url.Parse(strings.ReplaceAll(a.url, placeholder, "0"))
 	switch {
 	case strings.Contains(a.url, "${secret:"): // the URL is validated after the secret has been expanded
@@ -62,11 +62,11 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		return "", nil, spec.Fault("url", "expected an HTTP or HTTPS URL, such as https://example.com/orders") // it may contain a secret
 	}
-	if !v.Has("every") && strings.Contains(a.url, placeholder) {
+	if !v.Has("poll_interval") && strings.Contains(a.url, placeholder) {
 		return "", nil, spec.Fault("url", "%s can be used only when the source polls the URL; set a polling interval (poll_interval: 10s)", placeholder)
 	}
-	if v.Has("every") && a.every < leastEvery {
-		return "", nil, spec.Fault("every", "must be at least %s", leastEvery)
+	if v.Has("poll_interval") && a.every < leastEvery {
+		return "", nil, spec.Fault("poll_interval", "must be at least %s", leastEvery)
 	}
 	if a.timeout <= 0 {
 		return "", nil, spec.Fault("timeout", "must be greater than zero")
@@ -128,5 +128,5 @@ func (a *asker) ask(ctx context.Context, at string, more ...string) (*http.Respo
 }
 
 func normalizeSource(s connector.Settings, _ *schema.Schema) {
-	s.Rewrite("every", func(string) string { return "true" }) // positions depend only on whether the source polls
+	s.Rewrite("poll_interval", func(string) string { return "true" }) // positions depend only on whether the source polls
 }

@@ -64,7 +64,7 @@ func TestAURLIsPolledRepeatedly(t *testing.T) {
 			fmt.Fprintf(w, ` {"n": %d} `, n/2)
 		}
 	}))
-	s, err := sourceOf(t, `"url":"`+url+`/after?id={after}","every":"100ms","after":"n","items":"data.rows"`)
+	s, err := sourceOf(t, `"url":"`+url+`/after?id={after}","poll_interval":"100ms","cursor_field":"n","items":"data.rows"`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestAURLIsPolledRepeatedly(t *testing.T) {
 	databasetest.Same(t, f.Take(4), []string{`+{"n":1,"s":"a"}`, `+{"n":2,"s":null}`, `+{"n":3,"s":"a"}`, `+{"n":4,"s":null}`})
 	databasetest.Same(t, databasetest.Follow(t, s, f.Position()).Take(1)[:1], []string{`+{"n":5,"s":"a"}`})
 	asked.Store(0)
-	if s, err = sourceOf(t, `"url":"`+url+`","every":"100ms"`); err != nil {
+	if s, err = sourceOf(t, `"url":"`+url+`","poll_interval":"100ms"`); err != nil {
 		t.Fatal(err)
 	}
 	databasetest.Same(t, databasetest.Follow(t, s, nil).Take(3), []string{`+{"n":0,"s":null}`, `+{"n":1,"s":null}`, `+{"n":2,"s":null}`})
@@ -88,10 +88,10 @@ func TestSourceErrorsAreReported(t *testing.T) {
 	}))
 	for _, c := range []struct{ options, want string }{
 		{`"url":"example.com"`, "expected an HTTP or HTTPS URL"},
-		{`"url":"` + url + `","every":"1ms"`, "must be at least 100ms"},
+		{`"url":"` + url + `","poll_interval":"1ms"`, "must be at least 100ms"},
 		{`"url":"` + url + `/no"`, "responded with 404"},
 		{`"url":"` + url + `"`, "set an interval"},
-		{`"url":"` + url + `?from={after}","every":"1s"`, "set cursor_field"},
+		{`"url":"` + url + `?from={after}","poll_interval":"1s"`, "set cursor_field"},
 	} {
 		s, err := sourceOf(t, c.options)
 		if err == nil {
@@ -115,7 +115,7 @@ func TestAClosedConnectionIsNotTheEndOfInput(t *testing.T) {
 		}
 		fmt.Fprint(w, `{"n":1}`)
 	}))
-	s, err := sourceOf(t, `"url":"`+url+`","every":"100ms"`)
+	s, err := sourceOf(t, `"url":"`+url+`","poll_interval":"100ms"`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,11 +135,11 @@ func TestAConnectionTestReportsAnInvalidResponse(t *testing.T) {
 		fmt.Fprint(w, `{"data":{"items":[]}}`)
 	}))
 	for options, want := range map[string]string{
-		`"url":"` + url + `/list","every":"1h","items":"data.items"`: "",
-		`"url":"` + url + `/list","every":"1h","items":"data.itms"`:  "no field itms",
-		`"url":"` + url + `/lst","every":"1h"`:                       "responded with 404",
-		`"url":"` + url + `/list"`:                                   "instead of text/event-stream; to poll",
-		`"url":"` + url + `/list?from={after}"`:                      "set a polling interval (poll_interval: 10s)",
+		`"url":"` + url + `/list","poll_interval":"1h","items":"data.items"`: "",
+		`"url":"` + url + `/list","poll_interval":"1h","items":"data.itms"`:  "no field itms",
+		`"url":"` + url + `/lst","poll_interval":"1h"`:                       "responded with 404",
+		`"url":"` + url + `/list"`:                                           "instead of text/event-stream; to poll",
+		`"url":"` + url + `/list?from={after}"`:                              "set a polling interval (poll_interval: 10s)",
 	} {
 		s, err := sourceOf(t, options)
 		if err == nil {
@@ -191,7 +191,7 @@ func TestPollingSkipsTheRowsOfThePreviousResponse(t *testing.T) {
 			fmt.Fprint(w, responses[n-1].body)
 		}
 	}))
-	s, err := sourceOf(t, `"url":"`+url+`?since={after}","every":"100ms","after":"s"`)
+	s, err := sourceOf(t, `"url":"`+url+`?since={after}","poll_interval":"100ms","cursor_field":"s"`)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +217,7 @@ func TestPollingRepeatsNoRowAfterARestartOrAnError(t *testing.T) {
 				fmt.Fprint(w, "["+strings.Join(rows, ",")+"]")
 			}
 		}))
-		s, err := sourceOf(t, `"url":"`+url+query+`","every":"100ms","after":"s"`)
+		s, err := sourceOf(t, `"url":"`+url+query+`","poll_interval":"100ms","cursor_field":"s"`)
 		if err != nil {
 			t.Fatal(err)
 		}

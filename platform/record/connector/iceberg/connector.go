@@ -43,7 +43,7 @@ var tableFields = []connector.Field{
 	{Name: "warehouse", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The warehouse to use, if the catalog serves more than one."},
 	{Name: "credential", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The OAuth 2.0 client credentials, as ID:SECRET, which are exchanged for a token."},
 	{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token, as an alternative to the credential option."},
-	{Name: "token_server", Renamed: "token_url", Also: []string{"oauth2-server-uri"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The OAuth 2.0 token endpoint, such as https://login.example.com/oauth2/token. Defaults to the catalog's own endpoint."},
+	{Name: "token_url", Also: []string{"oauth2-server-uri"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The OAuth 2.0 token endpoint, such as https://login.example.com/oauth2/token. Defaults to the catalog's own endpoint."},
 	{Name: "scope", Type: connector.Text, Role: connector.RoleAccess, Default: "catalog", Doc: "The OAuth 2.0 scope. Polaris requires PRINCIPAL_ROLE:ALL."},
 	{Name: "signing", Also: []string{"rest.signing-name"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The AWS service name to use when signing catalog requests with SigV4. Requests are signed with access_key or the server's own credentials.", Choices: []connector.Choice{
 		{Name: "glue", Doc: "https://glue.REGION.amazonaws.com/iceberg; the warehouse is the account ID"}, {Name: "s3tables", Doc: "https://s3tables.REGION.amazonaws.com/iceberg; the warehouse is the ARN of the table bucket"}}},
@@ -136,7 +136,7 @@ func locationConfig(spec connector.Spec, v connector.Values, table string) (cfg 
 		}
 		cfg.Catalog = &Catalog{
 			Address: address, Warehouse: v.Text("warehouse"), Table: table, Credential: v.Text("credential"), Token: v.Text("token"),
-			TokenServer: v.Text("token_server"), Scope: v.Text("scope"),
+			TokenServer: v.Text("token_url"), Scope: v.Text("scope"),
 		}
 		if v.Text("access_key") == "" && !v.Flag("anonymous") {
 			cfg.Catalog.Delegation = v.Text("access_delegation")

@@ -29,7 +29,7 @@ var mirrorSpec = connector.Spec{
 	Normalize: normalize,
 	Doc:       "Creates, alters and upserts the tables of a namespace. Each table is committed separately, exactly once.",
 	Fields: slices.Concat(
-		mirrortarget.Fields(sinkSpec, "catalog", "warehouse", "credential", "token", "token_server", "scope", "signing", "access_delegation"),
+		mirrortarget.Fields(sinkSpec, "catalog", "warehouse", "credential", "token", "token_url", "scope", "signing", "access_delegation"),
 		[]connector.Field{mirror.SchemaField,
 			{Name: "path", Type: connector.Text, Role: connector.RoleLocation, Public: true,
 				Doc: "A directory in a bucket or on the server. New tables are stored in PATH/SCHEMA/TABLE. Required if no catalog is used."},

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-var sinkCapabilities = connector.SinkCapabilities{TypedKeys: true, ChecksColumns: true, RecreatesTable: true, IgnoredKeys: true}
+var sinkCapabilities = connector.SinkCapabilities{TypedKeys: true, ChecksColumns: true, RecreatesTable: true}
 
 func normalize(s connector.Settings, _ *schema.Schema) {
 	if s.Has("catalog") { // the path is only the location of a new table

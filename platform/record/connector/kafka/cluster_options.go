@@ -38,7 +38,7 @@ var clusterFields = slices.Concat([]connector.Field{
 			`Example: org.apache.kafka.common.security.plain.PlainLoginModule required username="me" password="${secret:NAME}";`},
 	{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: a fixed access token."},
 	{Name: "token_file", Type: connector.Text, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: a file on the server that contains the access token. It is read for each authentication, so the token can be rotated."},
-	{Name: "token_server", Renamed: "token_url", Also: []string{"properties.sasl.oauthbearer.token.endpoint.url"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: the URL of the token endpoint. The connector requests tokens with the client credentials grant, using username as the client ID and password as the client secret. As in the Java client, a file: URL is equivalent to token_file."},
+	{Name: "token_url", Also: []string{"properties.sasl.oauthbearer.token.endpoint.url"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: the URL of the token endpoint. The connector requests tokens with the client credentials grant, using username as the client ID and password as the client secret. As in the Java client, a file: URL is equivalent to token_file."},
 	{Name: "scope", Also: []string{"properties.sasl.oauthbearer.scope"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "For OAUTHBEARER: the scopes to request, separated by spaces."},
 	{Name: "access_key", Type: connector.Text, Role: connector.RoleAccess, Doc: "For AWS_MSK_IAM: the access key ID. Defaults to the server's AWS credentials."},
 	{Name: "secret_key", Type: connector.Secret, Role: connector.RoleAccess, Doc: "For AWS_MSK_IAM: the secret access key."},
@@ -57,7 +57,7 @@ const tokenPrefix = "token_"
 
 // mechanismOptions lists the options that apply to only one SASL mechanism.
 var mechanismOptions = []struct{ option, mechanism string }{
-	{"token", OAuthBearer}, {"token_file", OAuthBearer}, {"token_server", OAuthBearer}, {"scope", OAuthBearer},
+	{"token", OAuthBearer}, {"token_file", OAuthBearer}, {"token_url", OAuthBearer}, {"scope", OAuthBearer},
 	{"access_key", MSKIAM}, {"secret_key", MSKIAM}, {"session_token", MSKIAM}, {"role", MSKIAM},
 	{"token_ca", OAuthBearer}, {"token_certificate", OAuthBearer},
 	{serviceNameOption, GSSAPI}, {kerberosoptions.Principal, GSSAPI}, {kerberosoptions.Keytab, GSSAPI},
@@ -134,7 +134,7 @@ func readLogin(c *Cluster, spec connector.Spec, v connector.Values) error {
 		}
 	}
 	if c.Mechanism == OAuthBearer {
-		c.OAuth = OAuth{Token: v.Text("token"), TokenFile: v.Text("token_file"), TokenServer: v.Text("token_server"), Scopes: strings.Fields(cmp.Or(v.Text("scope"), jaas["scope"])), Extensions: map[string]string{}}
+		c.OAuth = OAuth{Token: v.Text("token"), TokenFile: v.Text("token_file"), TokenServer: v.Text("token_url"), Scopes: strings.Fields(cmp.Or(v.Text("scope"), jaas["scope"])), Extensions: map[string]string{}}
 		var err error
 		if c.OAuth.TLS, err = tlsoptions.PrefixedConfig(spec, v, tokenPrefix); err != nil {
 			return err
@@ -145,7 +145,7 @@ func readLogin(c *Cluster, spec connector.Spec, v connector.Values) error {
 			}
 		}
 		if len(slices.DeleteFunc([]string{c.OAuth.Token, c.OAuth.TokenFile, c.OAuth.TokenServer}, func(s string) bool { return s == "" })) != 1 {
-			return spec.Fault("token_server", "%s requires exactly one of the options 'token', 'token_file' and 'token_url'", OAuthBearer)
+			return spec.Fault("token_url", "%s requires exactly one of the options 'token', 'token_file' and 'token_url'", OAuthBearer)
 		}
 		if u, err := url.Parse(c.OAuth.TokenServer); err == nil && u.Scheme == "file" {
 			c.OAuth.TokenFile, c.OAuth.TokenServer = cmp.Or(u.Path, u.Opaque), ""

@@ -63,7 +63,7 @@ var sourceSpec = connector.Spec{
 				"an RFC 3339 timestamp. Partitions that are added later are read from the beginning."},
 		{Name: "start_offsets", Also: []string{"scan.startup.specific-offsets"}, Type: connector.Text, Role: connector.RoleSelection, Public: true,
 			Doc: "The first offset to read in each partition, such as 0:42;1:300. This option applies when start is set to offsets. Partitions that are not listed start at the consumer group's committed offsets."},
-		{Name: "start_otherwise", Renamed: "auto_offset_reset", Also: []string{"properties.auto.offset.reset"}, Type: connector.Text, Role: connector.RoleSelection, Default: string(Earliest), Doc: "Where to start if a partition has no committed or specified offset, or if that offset is out of range.",
+		{Name: "auto_offset_reset", Also: []string{"properties.auto.offset.reset"}, Type: connector.Text, Role: connector.RoleSelection, Default: string(Earliest), Doc: "Where to start if a partition has no committed or specified offset, or if that offset is out of range.",
 			Choices: []connector.Choice{{Name: string(Earliest)}, {Name: string(Latest)}}},
 		{Name: "start_millis", Also: []string{"scan.startup.timestamp-millis"}, Type: connector.Number, Role: connector.RoleSelection, Doc: "The start time in milliseconds since the Unix epoch. As in Flink, this option applies when the start option is set to timestamp."},
 		{Name: "group", Also: []string{"properties.group.id"}, Type: connector.Text, Role: connector.RoleSelection, Exclusive: true, Public: true,
@@ -74,7 +74,7 @@ var sourceSpec = connector.Spec{
 			{Name: readCommitted, Doc: "read only committed records"}, {Name: "read_uncommitted", Doc: "read all records immediately"}}},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if records were deleted before they were read.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
-		{Name: "discover_every", Renamed: "discovery_interval", Also: []string{"scan.topic-partition-discovery.interval"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How often to check for new partitions and topics. Set it to 0s to disable discovery."},
+		{Name: "discovery_interval", Also: []string{"scan.topic-partition-discovery.interval"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How often to check for new partitions and topics. Set it to 0s to disable discovery."},
 		formatoptions.UpsertKey, formatoptions.EmptyAsRow, formatoptions.ExactNumbersField, wellKnownTypesField, keyColumnsField, keySubjectField,
 		{Name: "subject", Also: subjectField.Also, Type: connector.Text, Role: connector.RoleTuning, Public: true, Doc: "The subject in the schema registry. If the table declares no columns, they are inferred from the latest schema of this subject. Defaults to TOPIC-value."},
 	}, keyFields, registryFields, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata}),
@@ -118,11 +118,11 @@ func sourceConfig(env connector.Env, v connector.Values) (cfg SourceConfig, err 
 	}
 	cfg.Topic, cfg.Group, cfg.Bounded = v.Text("topic"), v.Text("group"), v.Flag("bounded")
 	cfg.Uncommitted = v.Text("isolation") != readCommitted
-	cfg.OnDataLost, cfg.DiscoverEvery = connector.LostPolicy(v.Text("on_data_lost")), v.Duration("discover_every")
+	cfg.OnDataLost, cfg.DiscoverEvery = connector.LostPolicy(v.Text("on_data_lost")), v.Duration("discovery_interval")
 	if cfg.Start, err = ParseStart(v.Text("start"), v.Number("start_millis"), v.Text("start_offsets")); err != nil {
 		return cfg, sourceSpec.Fault("start", "%v", err)
 	}
-	cfg.Start.Latest = v.Text("start_otherwise") == string(Latest)
+	cfg.Start.Latest = v.Text("auto_offset_reset") == string(Latest)
 	if cfg.Start.Kind == AtGroup && cfg.Group == "" {
 		return cfg, sourceSpec.Fault("group", "this option is required when 'start' is set to '%s'", AtGroup)
 	}

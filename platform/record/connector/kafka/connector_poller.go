@@ -30,7 +30,7 @@ func (l connectorLookout) News(ctx context.Context, of []*connector.IdleSource) 
 	topics := make([]IdleSource, len(of))
 	for i, left := range of {
 		v := left.Options
-		topics[i] = IdleSource{Topic: v.Text("topic"), Uncommitted: v.Text("isolation") != readCommitted, Grows: v.Duration("discover_every") > 0, At: left.At}
+		topics[i] = IdleSource{Topic: v.Text("topic"), Uncommitted: v.Text("isolation") != readCommitted, Grows: v.Duration("discovery_interval") > 0, At: left.At}
 	}
 	return l.Poller.News(ctx, topics)
 }

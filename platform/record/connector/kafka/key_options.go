@@ -33,7 +33,7 @@ var keyFields = []connector.Field{
 		"table. The field names in the record key do not include it. Requires EXCEPT_KEY."},
 	{Name: "key_schema", Also: []string{"key.avro-confluent.schema"}, Type: connector.Text, Role: connector.RoleKey, Doc: "The Avro schema or JSON Schema of the key. By default it is derived from the key columns."},
 	{Name: "key_registry", Also: []string{"key.avro-confluent.url", "key.avro-confluent.schema-registry.url"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The URL of the schema registry for keys. Defaults to the value of the registry option."},
-	{Name: "key_registry_login", Renamed: "key_registry_credentials", Also: []string{"key.avro-confluent.basic-auth.user-info"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "Basic authentication credentials for key_registry, as user:password."},
+	{Name: "key_registry_credentials", Also: []string{"key.avro-confluent.basic-auth.user-info"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "Basic authentication credentials for key_registry, as user:password."},
 	{Name: "key_registry_token", Also: []string{"key.avro-confluent.bearer-auth.token"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for key_registry."},
 }
 
@@ -119,7 +119,7 @@ func (l *recordLayout) keyOptions() format.Options {
 func (l *recordLayout) keyRegistry() connector.Values {
 	v := l.options
 	if v.Has("key_registry") {
-		for _, option := range []string{"registry", "registry_login", "registry_token"} {
+		for _, option := range []string{"registry", "registry_credentials", "registry_token"} {
 			v = v.WithText(option, v.Text(keyPrefix+option))
 		}
 	}

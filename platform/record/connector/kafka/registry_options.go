@@ -34,7 +34,7 @@ var registryFields = slices.Concat([]connector.Field{
 	renamedField(formatoptions.SchemaField, flinks("schema")...),
 	formatoptions.MessageField,
 	{Name: "registry", Also: append(flinks("url"), flinks("schema-registry.url")...), Type: connector.Text, Role: connector.RoleAccess, Doc: "The URL of the schema registry, such as http://registry:8081."},
-	{Name: "registry_login", Renamed: "registry_credentials", Also: flinks("basic-auth.user-info"), Type: connector.Secret, Role: connector.RoleAccess, Doc: "Basic authentication credentials for the schema registry, as user:password."},
+	{Name: "registry_credentials", Also: flinks("basic-auth.user-info"), Type: connector.Secret, Role: connector.RoleAccess, Doc: "Basic authentication credentials for the schema registry, as user:password."},
 	{Name: "registry_token", Also: flinks("bearer-auth.token"), Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for the schema registry, as an alternative to registry_credentials."},
 }, tlsoptions.PrefixedFields(registryPrefix, "This option applies to the schema registry connection."))
 
@@ -76,7 +76,7 @@ func checkRegistry(spec connector.Spec, v connector.Values) error {
 }
 
 func registryConfig(spec connector.Spec, v connector.Values) (cfg registry.Config, err error) {
-	cfg = registry.Config{URL: v.Text("registry"), Login: v.Text("registry_login"), Token: v.Text("registry_token")}
+	cfg = registry.Config{URL: v.Text("registry"), Login: v.Text("registry_credentials"), Token: v.Text("registry_token")}
 	if err := registry.Check(cfg.URL); err != nil {
 		return cfg, spec.Fault("registry", "%v", err)
 	}

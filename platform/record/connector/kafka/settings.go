@@ -27,7 +27,7 @@ func normalizeSource(s connector.Settings, _ *schema.Schema) {
 	if err != nil || start.Kind == AtGroup || start.Kind == AtOffsets {
 		return
 	}
-	s.SetRole(connector.RoleTuning, "group", "start_otherwise")
+	s.SetRole(connector.RoleTuning, "group", "auto_offset_reset")
 	if start.Kind == Earliest {
 		delete(s, "start")
 	}

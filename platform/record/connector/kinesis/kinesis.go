@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws/arn"
 	sdk "github.com/aws/aws-sdk-go-v2/service/kinesis"
+
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
@@ -38,7 +39,7 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 		Fields: append([]connector.Field{
 			{Name: "start", Also: []string{"scan.stream.initpos", "source.init.position"}, Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: startLatest, Doc: "Where to start if there is no checkpoint: earliest, latest, or an RFC 3339 timestamp."},
 			{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stop when all available records have been read."},
-			{Name: "poll", Renamed: "poll_interval", Also: []string{"scan.shard.getrecords.intervalmillis"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "500ms", Doc: "How often to poll a shard that has been read to its end. Kinesis allows five reads per second per shard, shared by all consumers."},
+			{Name: "poll_interval", Also: []string{"scan.shard.getrecords.intervalmillis"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "500ms", Doc: "How often to poll a shard that has been read to its end. Kinesis allows five reads per second per shard, shared by all consumers."},
 			{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Default: string(connector.FailOnLoss), Doc: "What to do if records may have expired before they were read.",
 				Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
 		}, access...),
@@ -64,7 +65,7 @@ var access = []connector.Field{
 	{Name: "access_key", Also: []string{"aws.credentials.basic.accesskeyid"}, Type: connector.Text, Role: connector.RoleAccess, Doc: "The access key ID. Defaults to the credentials in the server's environment or in ~/.aws."},
 	{Name: "secret_key", Also: []string{"aws.credentials.basic.secretkey"}, Type: connector.Secret, Role: connector.RoleAccess, Doc: "The secret access key."},
 	{Name: "session_token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "The session token of temporary credentials."},
-	{Name: "machine_role", Renamed: "instance_role", Type: connector.Flag, Role: connector.RoleAccess, Doc: "Use the IAM role of the machine or container if no other credentials are configured."},
+	{Name: "instance_role", Type: connector.Flag, Role: connector.RoleAccess, Doc: "Use the IAM role of the machine or container if no other credentials are configured."},
 }
 
 const (
@@ -94,7 +95,7 @@ func targetOf(spec connector.Spec, v connector.Values) (target, error) {
 func connect(ctx context.Context, env connector.Env, v connector.Values, t target) (*client, error) {
 	o := awsconfig.Options{
 		Region: v.Text("region"), KeyID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token"),
-		NoMachineRole: !v.Flag("machine_role"), Dial: env.Dial, Proxy: env.Proxy,
+		NoMachineRole: !v.Flag("instance_role"), Dial: env.Dial, Proxy: env.Proxy,
 	}
 	if env.Guest && o.KeyID == "" {
 		return nil, fmt.Errorf("%w: a namespace that is not listed in --share-credentials cannot use the server's credentials: set access_key and secret_key", connector.ErrPermanent)
@@ -127,7 +128,7 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 	if err != nil {
 		return "", nil, err
 	}
-	cfg := reading{poll: v.Duration("poll"), bounded: v.Flag("bounded"), skipLoss: v.Text("on_data_lost") == string(connector.SkipLoss), log: env.Log}
+	cfg := reading{poll: v.Duration("poll_interval"), bounded: v.Flag("bounded"), skipLoss: v.Text("on_data_lost") == string(connector.SkipLoss), log: env.Log}
 	switch start := v.Text("start"); start {
 	case startEarliest, "TRIM_HORIZON":
 		cfg.start = startEarliest
@@ -139,7 +140,7 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 		}
 	}
 	if cfg.budget = readahead.New(env.Memory); cfg.poll < leastPoll {
-		return "", nil, spec.Fault("poll", "must be at least %s, because Kinesis allows only five reads per second per shard", leastPoll)
+		return "", nil, spec.Fault("poll_interval", "must be at least %s, because Kinesis allows only five reads per second per shard", leastPoll)
 	}
 	return "stream " + t.String(), func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
 		c, err := connect(ctx, env, v, t)

@@ -283,7 +283,7 @@ func TestStreamErrorsAreReported(t *testing.T) {
 	}
 	spec := connector.Spec{Kind: "kinesis source", Fields: Kind.Source.Fields}
 	for want, more := range map[string][]string{
-		"expected earliest, latest": {"start", "soon"}, "must be at least 200ms": {"poll", "10ms"}, "either 'stream' or 'arn'": {"arn", "arn:aws:kinesis:x"},
+		"expected earliest, latest": {"start", "soon"}, "must be at least 200ms": {"poll_interval", "10ms"}, "either 'stream' or 'arn'": {"arn", "arn:aws:kinesis:x"},
 	} {
 		if _, _, err := openSource(spec, connector.Env{}, options(t, spec.Fields, "http://127.0.0.1:1", "s", more...)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v", more, err)

@@ -16,7 +16,7 @@ func TestStreamToStreamPipelineSurvivesCrashesAndOutages(t *testing.T) {
 	options := func(c *client) string {
 		return `"endpoint":"http://` + kinesistest.Shared.Shared(t).Address() + `","access_key":"test","secret_key":"test","stream":"` + c.target.StreamName + `"`
 	}
-	way := messagetest.Way(t, &Kind, options(from)+`,"start":"earliest","poll":"200ms"`, options(to), options(from), func(t *testing.T) (all []string) {
+	way := messagetest.Way(t, &Kind, options(from)+`,"start":"earliest","poll_interval":"200ms"`, options(to), options(from), func(t *testing.T) (all []string) {
 		b := openAgain(t, to, "")
 		for {
 			m, err := b.Receive(t.Context())

@@ -29,7 +29,7 @@ INSERT INTO alarms SELECT device, celsius FROM readings WHERE celsius > 60;`,
 		Fields: slices.Concat(brokerFields, []connector.Field{
 			{Name: "topic", Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true, Doc: "The topic filter, which may contain the wildcards + and #."},
 			{Name: "client_id", Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "The client identifier, which names the session on the broker. No other client may use it. By default, it is derived from the pipeline and the source."},
-			{Name: "keep_for", Renamed: "session_expiry", Type: connector.Duration, Role: connector.RoleTuning, Default: "24h", Doc: "The session expiry interval: how long the broker queues messages while the source is disconnected."},
+			{Name: "session_expiry", Type: connector.Duration, Role: connector.RoleTuning, Default: "24h", Doc: "The session expiry interval: how long the broker queues messages while the source is disconnected."},
 			{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Default: string(connector.SkipLoss), Doc: "The action to take when the broker has discarded the session and its queued messages.",
 				Choices: []connector.Choice{{Name: string(connector.SkipLoss), Doc: "start a new session and show a warning in the pipeline status"}, {Name: string(connector.FailOnLoss), Doc: "fail the job"}}},
 		}),

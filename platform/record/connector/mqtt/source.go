@@ -42,7 +42,7 @@ type subscription struct {
 
 func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
 	b, err := brokerOf(spec, env, v)
-	s := &subscription{broker: b, memory: env.Memory, filter: v.Text("topic"), clientID: v.Text("client_id"), expiry: v.Duration("keep_for"), onLoss: connector.LostPolicy(v.Text("on_data_lost"))}
+	s := &subscription{broker: b, memory: env.Memory, filter: v.Text("topic"), clientID: v.Text("client_id"), expiry: v.Duration("session_expiry"), onLoss: connector.LostPolicy(v.Text("on_data_lost"))}
 	if invalid := validateFilter(s.filter); err == nil && invalid != nil {
 		err = spec.Fault("topic", "%v", invalid)
 	}
@@ -93,7 +93,7 @@ func (s *subscription) open(ctx context.Context, from messaging.StartPosition) (
 	in.client = c
 	if granted := c.connack.Properties; granted != nil && granted.SessionExpiryInterval != nil {
 		if limit := time.Duration(*granted.SessionExpiryInterval) * time.Second; limit+time.Second <= expiry {
-			s.log.Warn("the MQTT broker's session expiry interval is shorter than session_expiry", "broker", s.address, "keep_for", expiry, "granted", limit)
+			s.log.Warn("the MQTT broker's session expiry interval is shorter than session_expiry", "broker", s.address, "session_expiry", expiry, "granted", limit)
 			expiry = limit
 		}
 	}

@@ -127,7 +127,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	if cfg.Server, err = serverOf(sinkSpec, v); err != nil {
 		return cfg, err
 	}
-	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("marks")), connector.KeyColumns(v.Text("key"), rows)
+	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("checkpoint_table")), connector.KeyColumns(v.Text("key"), rows)
 	cfg.ConflictTimeout = v.Duration(database.ConflictTimeoutField.Name)
 	cfg.RoundedColumns = connector.KeyColumns(v.Text(connector.RoundedColumns), rows)
 	cfg.CreateTable = v.Flag(database.CreateTableField.Name)
@@ -135,7 +135,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 		return cfg, sinkSpec.Fault("table", "%v", err)
 	}
 	if err := cfg.Marks.Check(); err != nil {
-		return cfg, sinkSpec.Fault("marks", "%v", err)
+		return cfg, sinkSpec.Fault("checkpoint_table", "%v", err)
 	}
 	return cfg, nil
 }
@@ -182,7 +182,6 @@ var captureSpec = connector.Spec{
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}, cdc.ResyncChoice}},
 		database.FailOnOverflowField, database.ExactFloatsField, TimeZoneField,
 		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Role: connector.RoleTuning, Doc: notNeeded},
-		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "In SQL, the default for time_zone. In pipeline files, it has no effect."},
 	}),
 }
 

@@ -6,10 +6,10 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// TimeZoneField is separate from server_time_zone, which released plans contain and must keep ignoring. Sessions use UTC
-// regardless, because local times repeat when daylight saving time ends, so they cannot serve as scan positions.
+// TimeZoneField sets the zone of conversions. Sessions use UTC regardless, because local times repeat when daylight saving
+// time ends, so they cannot serve as scan positions.
 var TimeZoneField = connector.Field{Name: "time_zone", Type: connector.Text, Role: connector.RoleEncoding, Public: true,
-	Doc: "The time zone of MySQL TIMESTAMP columns that are declared without a time zone, such as Asia/Shanghai or +08:00. The default is UTC."}
+	Doc: "The time zone of MySQL TIMESTAMP columns that are declared without a time zone, such as Asia/Shanghai or +08:00. The default is UTC. In SQL, Flink's server-time-zone also sets it."}
 
 // toLocal returns the local time of an instant. Both are in microseconds.
 func toLocal(instant int64, zone *time.Location) int64 {

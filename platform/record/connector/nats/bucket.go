@@ -51,7 +51,7 @@ var bucketSourceSpec = connector.Spec{
 	Fields: slices.Concat(bucketFields, []connector.Field{
 		{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stop after reading the current entries."}, metadataField,
 	}, slices.DeleteFunc(slices.Clone(formatoptions.ReadFields), func(f connector.Field) bool {
-		return !slices.Contains([]string{"time_unit", "any_text", "ignore_bad_values"}, f.Name)
+		return !slices.Contains([]string{"time_unit", "json_as_string", "ignore_bad_values"}, f.Name)
 	}), connector.LookupFields),
 }
 

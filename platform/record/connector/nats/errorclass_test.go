@@ -32,7 +32,7 @@ func serveStream(t *testing.T, cfg jetstream.StreamConfig) (url string, js jetst
 func TestErrorClasses(t *testing.T) {
 	const maxSize = 1000
 	url, _, stream := serveStream(t, jetstream.StreamConfig{Name: "ROWS", Subjects: []string{"rows.*"}, MaxMsgSize: maxSize})
-	c := messagetest.ErrorCase(t, sinkSpec, `"url":"`+url+`","subject":"rows","route_by":"s","stored":true`, messagetest.Keyed(
+	c := messagetest.ErrorCase(t, sinkSpec, `"url":"`+url+`","subject":"rows","route_by":"s","wait_for_ack":true`, messagetest.Keyed(
 		"New York", "line\nbreak", "a..b", "dot.", "*", ">", strings.Repeat("x", 5000), // invalid subjects
 		"two.tokens", // outside the stream's subjects
 		strings.Repeat("x", maxSize),

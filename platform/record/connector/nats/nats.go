@@ -55,7 +55,7 @@ var sinkSpec = &messaging.SinkSpec{
 	Fields: slices.Concat(serverFields, []connector.Field{
 		{Name: "subject", Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true, Doc: "The subject to publish to."},
 		{Name: "route_by", Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "A column whose value is appended to the subject after a dot."},
-		{Name: "stored", Renamed: "wait_for_ack", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Whether to wait until a stream has stored each message. If true, the job fails if no stream stores the subject. By default, the sink waits for the streams that it can list when it connects."},
+		{Name: "wait_for_ack", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Whether to wait until a stream has stored each message. If true, the job fails if no stream stores the subject. By default, the sink waits for the streams that it can list when it connects."},
 		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Role: connector.RoleTuning, Default: database.AtLeastOnce, Doc: "The delivery guarantee.",
 			Choices: []connector.Choice{{Name: database.AtLeastOnce, Doc: "rows are published immediately"}, {Name: exactlyOnce, Doc: "one task stores the rows in a stream when their checkpoint completes"}}},
 	}),

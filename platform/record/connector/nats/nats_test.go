@@ -59,7 +59,7 @@ func TestAStreamIsReadOnceThroughRestarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	url := s.URL()
-	w := writerOf(t, `"url":"`+url+`","subject":"rows","stored":true`)
+	w := writerOf(t, `"url":"`+url+`","subject":"rows","wait_for_ack":true`)
 	write := func(from, n int) {
 		t.Helper()
 		b := databasetest.Rows(from, n)
@@ -154,7 +154,7 @@ func TestConfigurationErrorsAreReported(t *testing.T) {
 			t.Errorf("%s: %v, want %q", c.options, err, c.want)
 		}
 	}
-	nobody := `"url":"` + s.URL() + `","subject":"nobody","stored":true`
+	nobody := `"url":"` + s.URL() + `","subject":"nobody","wait_for_ack":true`
 	sink, err := messagetest.Sink(t, sinkSpec, nil, nobody, 0)
 	if err == nil { // a connection test publishes nothing that could reveal the error
 		_, err = sink.Open(connector.For(t.Context(), connector.Caller{Once: true}), connector.WriterID{})
@@ -190,7 +190,7 @@ func TestAStreamBehindALeafNodeIsReadAndWrittenByDomain(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := databasetest.Follow(t, source, nil)
-	w, b := writerOf(t, options+`,"subject":"rows","stored":true`), databasetest.Rows(0, 2)
+	w, b := writerOf(t, options+`,"subject":"rows","wait_for_ack":true`), databasetest.Rows(0, 2)
 	defer b.Release()
 	if err := errors.Join(w.Write(b), w.Flush(t.Context()), w.Close()); err != nil {
 		t.Fatal(err)

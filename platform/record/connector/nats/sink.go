@@ -34,7 +34,7 @@ func openSink(spec connector.Spec, env connector.Env, v connector.Values) (strin
 	var stored storedSubjects
 	return "nats:" + subject, func(ctx context.Context) (_ messaging.Outbox, err error) {
 		var detected []string
-		if !slices.Contains(v.Given(), "stored") {
+		if !slices.Contains(v.Given(), "wait_for_ack") {
 			if detected, err = stored.detect(ctx, &s, pattern); err != nil {
 				return nil, err
 			}
@@ -44,7 +44,7 @@ func openSink(spec connector.Spec, env connector.Env, v connector.Values) (strin
 			return nil, err
 		}
 		o := &outbox{server: &s, nc: nc, subject: subject, routed: v.Has("route_by"), detected: detected}
-		if !v.Flag("stored") && detected == nil {
+		if !v.Flag("wait_for_ack") && detected == nil {
 			return o, nil
 		}
 		o.closed = nc.StatusChanged(nats.CLOSED)

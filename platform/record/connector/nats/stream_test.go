@@ -42,7 +42,7 @@ func TestReleasedPositionsAreRead(t *testing.T) {
 	f.put("rows.a", 3)
 	second, err := f.stream.GetMsg(t.Context(), 2)
 	f.must(err)
-	for at, want := range map[string]int{`{"run":1,"n":0}`: 3, `{"place":"0","run":1,"n":0}`: 3, `{"place":"1","run":1,"n":1}`: 2, fmt.Sprintf(`{"place":"2","stored":%d,"run":1,"n":2}`, second.Time.UnixNano()): 1} {
+	for at, want := range map[string]int{`{"run":1,"n":0}`: 3, `{"place":"0","run":1,"n":0}`: 3, `{"place":"1","run":1,"n":1}`: 2, fmt.Sprintf(`{"place":"2","wait_for_ack":%d,"run":1,"n":2}`, second.Time.UnixNano()): 1} {
 		if got, err := f.readAll(databasetest.Follow(t, f.source(filterA), connector.Position(at))); err != nil || len(got) != want {
 			t.Errorf("after %s: got %v, %v", at, got, err)
 		}
@@ -180,7 +180,7 @@ func TestThePollerIgnoresOtherSubjectsUntilThePositionIsAtRisk(t *testing.T) {
 }
 
 func FuzzStoredData(f *testing.F) {
-	f.Add([]byte(`{"place":"2","stored":5,"end":3}`))
+	f.Add([]byte(`{"place":"2","wait_for_ack":5,"end":3}`))
 	f.Add(entry{[]byte("a.b"), []byte("value"), true}.append(nil))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if at, err := parsePosition(data); err == nil {

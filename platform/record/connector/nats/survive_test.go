@@ -12,7 +12,7 @@ import (
 
 func TestStreamToStreamPipelineSurvivesCrashesAndOutages(t *testing.T) {
 	t.Parallel()
-	for name, delivery := range map[string]string{"at least once": `,"stored":true`, "exactly once": once} {
+	for name, delivery := range map[string]string{"at least once": `,"wait_for_ack":true`, "exactly once": once} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, jetstream.StreamConfig{})

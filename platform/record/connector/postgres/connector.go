@@ -111,7 +111,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	if cfg.Server, err = serverOf(sinkSpec, v); err != nil {
 		return cfg, err
 	}
-	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("marks")), connector.KeyColumns(v.Text("key"), rows)
+	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("checkpoint_table")), connector.KeyColumns(v.Text("key"), rows)
 	cfg.ExactNumbers = v.Flag(writeExactNumbers.Name)
 	cfg.ConflictTimeout = v.Duration(database.ConflictTimeoutField.Name)
 	cfg.RoundedColumns = connector.KeyColumns(v.Text(connector.RoundedColumns), rows)
@@ -120,7 +120,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 		return cfg, sinkSpec.Fault("table", "%v", err)
 	}
 	if err := cfg.Marks.Check(); err != nil {
-		return cfg, sinkSpec.Fault("marks", "%v", err)
+		return cfg, sinkSpec.Fault("checkpoint_table", "%v", err)
 	}
 	return cfg, nil
 }

@@ -42,7 +42,7 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 		Doc:          "Consumes messages from a queue with at-least-once delivery. Messages are acknowledged after the checkpoint that contains them is committed, and are redelivered if the pipeline fails before that. Pipelines that consume the same queue share its messages.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "queue", Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true, Doc: "The queue to consume. It must already exist."},
-			{Name: "unacknowledged", Renamed: "prefetch", Type: connector.Number, Role: connector.RoleTuning, Default: "20000", Doc: "The prefetch count: the maximum number of " +
+			{Name: "prefetch", Type: connector.Number, Role: connector.RoleTuning, Default: "20000", Doc: "The prefetch count: the maximum number of " +
 				"unacknowledged messages waiting for a checkpoint, up to 65535. When this limit is reached, the source pauses until the next checkpoint."}}),
 		Open: openSource, Subscription: subscriptionOf,
 	},

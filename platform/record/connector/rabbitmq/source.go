@@ -17,9 +17,9 @@ import (
 
 func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
 	s, err := serverOf(spec, env, v)
-	queue, most := v.Text("queue"), v.Number("unacknowledged")
+	queue, most := v.Text("queue"), v.Number("prefetch")
 	if err == nil && (most < 1 || most > 1<<16-1) {
-		err = spec.Fault("unacknowledged", "must be between 1 and %d", 1<<16-1)
+		err = spec.Fault("prefetch", "must be between 1 and %d", 1<<16-1)
 	}
 	return "rabbitmq:" + queue, func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
 		return s.consume(ctx, queue, int(most), from.Temporary)

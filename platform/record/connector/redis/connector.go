@@ -35,7 +35,7 @@ GROUP BY c.name;`,
 }
 
 var (
-	hashesField = connector.Field{Name: "hashes", Renamed: "hash_prefix", Type: connector.Text, Role: connector.RoleLocation, Public: true}
+	hashesField = connector.Field{Name: "hash_prefix", Type: connector.Text, Role: connector.RoleLocation, Public: true}
 	streamField = connector.Field{Name: "stream", Type: connector.Text, Role: connector.RoleLocation, Public: true}
 )
 
@@ -62,7 +62,7 @@ var sourceSpec = connector.Spec{
 }
 
 func aboutSource(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
-	if v.Text("stream") == "" && v.Text("hashes") != "" { // a full scan of hashes is rejected when it starts
+	if v.Text("stream") == "" && v.Text("hash_prefix") != "" { // a full scan of hashes is rejected when it starts
 		_, err := serverOf(sourceSpec, v)
 		return connector.SourceTraits{Bounded: true}, err
 	}
@@ -81,7 +81,7 @@ func sourceConfig(v connector.Values, rows *schema.Schema) (cfg SourceConfig, er
 		}
 	}
 	switch {
-	case cfg.Stream == "" && v.Text("hashes") != "":
+	case cfg.Stream == "" && v.Text("hash_prefix") != "":
 		return cfg, sourceSpec.Fault("stream", "this option is required for a source; Redis hashes can be used only in lookup joins and sinks")
 	case cfg.Stream == "":
 		return cfg, sourceSpec.Fault("stream", "this option is required; set it to the name of the stream to read")
@@ -101,8 +101,8 @@ func openSource(_ context.Context, env connector.Env, v connector.Values, rows *
 }
 
 func validateLookup(v connector.Values) error {
-	if v.Text("hashes") == "" {
-		return sourceSpec.Fault("hashes", "this option is required for lookups; set it to the key prefix of the hashes")
+	if v.Text("hash_prefix") == "" {
+		return sourceSpec.Fault("hash_prefix", "this option is required for lookups; set it to the key prefix of the hashes")
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func openLookup(_ context.Context, env connector.Env, v connector.Values, key []
 		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 	}
 	server.Dial, server.Log = env.Dial, env.Log
-	cfg := LookupConfig{Server: server, Schema: rows, Prefix: v.Text("hashes"), Key: connector.KeyColumns(v.Text("key"), rows), Asked: key}
+	cfg := LookupConfig{Server: server, Schema: rows, Prefix: v.Text("hash_prefix"), Key: connector.KeyColumns(v.Text("key"), rows), Asked: key}
 	if cfg.Key == nil {
 		cfg.Key = key
 	}
@@ -138,7 +138,7 @@ var sinkSpec = connector.Spec{
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns, separated by semicolons. The Redis key consists of the prefix followed by " +
 			"the values of these columns, joined with colons. In SQL, this is the PRIMARY KEY."},
 		database.DeliveryField,
-		{Name: "marks", Renamed: "checkpoint_prefix", Type: connector.Text, Role: connector.RoleTuning, Public: true, Default: "weir:checkpoint:", Doc: "The prefix of the marker keys in which tasks record their last committed checkpoint. Keep these keys for as long as the pipeline exists."},
+		{Name: "checkpoint_prefix", Type: connector.Text, Role: connector.RoleTuning, Public: true, Default: "weir:checkpoint:", Doc: "The prefix of the marker keys in which tasks record their last committed checkpoint. Keep these keys for as long as the pipeline exists."},
 	}),
 }
 
@@ -157,7 +157,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	if cfg.Server, err = serverOf(sinkSpec, v); err != nil {
 		return cfg, err
 	}
-	cfg.Schema, cfg.Stream, cfg.MaxLength, cfg.Prefix, cfg.Marks = rows, v.Text("stream"), v.Number("max_length"), v.Text("hashes"), v.Text("marks")
+	cfg.Schema, cfg.Stream, cfg.MaxLength, cfg.Prefix, cfg.Marks = rows, v.Text("stream"), v.Number("max_length"), v.Text("hash_prefix"), v.Text("checkpoint_prefix")
 	if cfg.Stream == "" {
 		cfg.Key = connector.KeyColumns(v.Text("key"), rows)
 	}

@@ -230,8 +230,8 @@ func TestErrorsAreReportedBeforeTheFirstRow(t *testing.T) {
 		{`"url":"redis://:secret@r","stream":"s"`, "must not contain a password"},
 		{`"url":"redis://r/x","stream":"s"`, "expected a database number"},
 		{`"url":"redis://r"`, "either 'stream' or 'hash_prefix'"},
-		{`"url":"redis://r","hashes":"h:"`, "requires key columns"},
-		{`"url":"redis://r","hashes":"h:","key":"n"`, ""},
+		{`"url":"redis://r","hash_prefix":"h:"`, "requires key columns"},
+		{`"url":"redis://r","hash_prefix":"h:","key":"n"`, ""},
 	} {
 		v, err := sinkSpec.Read(json.RawMessage("{" + c.options + "}"))
 		if err != nil {

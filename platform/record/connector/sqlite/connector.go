@@ -106,7 +106,7 @@ var sinkSpec = connector.Spec{
 
 func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err error) {
 	cfg.File, err = fileOf(sinkSpec, v)
-	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, v.Text("table"), v.Text("marks"), connector.KeyColumns(v.Text("key"), rows)
+	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, v.Text("table"), v.Text("checkpoint_table"), connector.KeyColumns(v.Text("key"), rows)
 	return cfg, err
 }
 

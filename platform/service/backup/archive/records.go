@@ -42,6 +42,7 @@ type Table struct {
 	View      bool   `json:"view,omitempty"`
 	Statement string `json:"statement"`
 	Kind      string `json:"kind,omitempty"` // see catalog.Table
+	Format    int    `json:"format,omitempty"`
 }
 
 // Namespace is a tenant with what it may have; zero means no bound.

@@ -117,7 +117,9 @@ func stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (*Stagin
 	if err := limitWatermarks(staging, original, timed, keepLate); err != nil {
 		return nil, err
 	}
-	staging.Version = max(g.Version, original.Version)
+	for _, o := range staging.Operators() {
+		o.Fault = nil // the comparison knows that the previous query is not reproduced
+	}
 	return holdAt(staging, progress)
 }
 
@@ -126,7 +128,8 @@ func clone(g *jobgraph.Graph) (*jobgraph.Graph, error) {
 	if err != nil {
 		return nil, err
 	}
-	return jobgraph.Decode(b)
+	out := &jobgraph.Graph{}
+	return out, json.Unmarshal(b, out)
 }
 
 func stageSource(o *jobgraph.Operator, original string) error {

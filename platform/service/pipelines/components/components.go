@@ -44,7 +44,7 @@ func New(o pipelines.Options) *Components {
 // Run runs the background work of all services until ctx is canceled.
 func (c *Components) Run(ctx context.Context) {
 	var loops sync.WaitGroup
-	for _, loop := range []func(context.Context){c.Status.Run, c.Status.Observe, c.Backfill.Run, c.Completeness.Run, c.Resync.Run, c.autoscale.Run} {
+	for _, loop := range []func(context.Context){c.Status.Run, c.Status.Observe, c.Backfill.Run, c.Completeness.Run, c.Resync.Run, c.autoscale.Run, c.Deploy.Migrate} {
 		loops.Go(func() { loop(ctx) })
 	}
 	loops.Wait()

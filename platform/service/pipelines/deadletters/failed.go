@@ -7,7 +7,7 @@ import (
 
 	nats_js "github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/plan/legacy"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/jsdomain"
@@ -66,7 +66,7 @@ func (s *Service) Failures(ctx context.Context, p *catalog.Pipeline) (f Failures
 	state := stream.CachedInfo().State
 	f.handled, f.Columns = state.LastSeq, map[string][]string{}
 	err = s.scan(ctx, p, 0, func(l *letter) error {
-		f.Oversized = f.Oversized || l.time >= p.Created && legacy.IsKeyLimit(l.reason)
+		f.Oversized = f.Oversized || l.time >= p.Created && migrate.IsKeyLimit(l.reason)
 		if l.time >= p.Created && !note.Gone.has(l.id) && !note.Done.has(l.id) {
 			f.add(l)
 		}

@@ -7,8 +7,10 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -48,7 +50,9 @@ func (s *Service) declaredTopic(ctx context.Context, file catalog.Digest) (strin
 	if err != nil {
 		return "", fmt.Errorf("cannot read the pipeline file: %w", err)
 	}
-	if f, _ := frontend.Parse(text, nil); f != nil {
+	if text = migrate.Text(text); frontend.IsSQL(text) { // today's compiler can reject the queries of a stored script
+		name = strings.Clone(sqlfile.Settings(string(text)).DeadLetters.Value)
+	} else if f, _ := frontend.Parse(text, nil); f != nil {
 		name = strings.Clone(f.DeadLetters.Value)
 	}
 	c.mu.Lock()

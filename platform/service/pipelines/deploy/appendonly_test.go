@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 )
 
@@ -49,9 +48,9 @@ func TestBackfillsThatAnAppendOnlySinkPrevents(t *testing.T) {
 		{query: interval, old: "SELECT a.id", now: "SELECT -a.id"},
 		{query: strings.Replace(interval, "LEFT ", "", 1), old: "a.id = b.id", now: "a.id = b.id AND b.id > 1"},
 	} {
-		was := revise(t, nil, timedTables+c.query, planversion.Latest).Graph
+		was := revise(t, nil, timedTables+c.query).Graph
 		edited := strings.Replace(c.query, c.old, c.now, 1)
-		now := revise(t, was, timedTables+edited, planversion.Latest)
+		now := revise(t, was, timedTables+edited)
 		for _, accepted := range []bool{false, true} {
 			b := &rebuild{Plan: backfill.Plan{Sources: map[string]string{}}, comparison: now.compare(t, baseline{oldGraph: was}, planOptions{acceptsLoss: accepted})}
 			err := b.prepareAppendOnly()

@@ -109,6 +109,9 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 	if err != nil {
 		return nil, err
 	}
+	if err := s.migrateFirst(ctx, definition); err != nil {
+		return nil, err
+	}
 	p, err := s.plan(ctx, definition, planOptions{canary: int(r.GetCanary()), acceptsLoss: r.GetAllowDroppedState()})
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)

@@ -1,11 +1,11 @@
 package deploy
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -17,11 +17,14 @@ INSERT INTO o SELECT * FROM a;`
 	for topic, option := range map[string]string{"'a'": "flexible_dates", "'o'": "non_finite_strings"} {
 		enabled := strings.Replace(text, topic, topic+", '"+option+"' = 'true'", 1)
 		stale := func(before *jobgraph.Graph, text string) bool {
-			return revise(t, before, text, planversion.V3).outcomes[0].stale
+			return revise(t, before, text).outcomes[0].stale
 		}
-		fresh, released := revise(t, nil, text, planversion.V3).Graph, revise(t, nil, text, planversion.V2).Graph
-		replanned := revise(t, released, text, planversion.V3).Graph
-		got := []bool{stale(fresh, enabled), stale(released, text), stale(replanned, text), stale(replanned, enabled), stale(fresh, strings.Replace(enabled, "true", "false", 1))}
+		fresh, without := revise(t, nil, text).Graph, revise(t, nil, text).Graph
+		for _, o := range without.Operators() { // as an earlier release has planned it
+			o.Config = bytes.ReplaceAll(bytes.ReplaceAll(o.Config, []byte(`"`+option+`":"true",`), nil), []byte(`"`+option+`":true,`), nil)
+		}
+		replanned := revise(t, without, text).Graph
+		got := []bool{stale(fresh, enabled), stale(without, text), stale(replanned, text), stale(replanned, enabled), stale(fresh, strings.Replace(enabled, "true", "false", 1))}
 		if want := []bool{false, false, false, true, true}; !slices.Equal(got, want) {
 			t.Errorf("%s: the edits leave stale results: got %v, want %v", option, got, want)
 		}

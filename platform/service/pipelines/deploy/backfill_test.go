@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
@@ -18,8 +17,8 @@ func TestABackfillIsPlannedWithEveryConnector(t *testing.T) {
 				t.Skip("the example is not a self-contained pipeline")
 			}
 			text := "SET 'pipeline.name' = 'p';" + c.Example
-			was := revise(t, nil, text, planversion.Latest).Graph
-			now := revise(t, was, text, planversion.Latest)
+			was := revise(t, nil, text).Graph
+			now := revise(t, was, text)
 			plan := &backfill.Plan{Sources: map[string]string{}}
 			for _, o := range now.Graph.Operators() {
 				plan.Sources[o.ID] = sourcebound.Counterpart(was, o)
@@ -62,7 +61,7 @@ CREATE TABLE rates (k INT, rate INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts, PR
 		strings.Replace(tables, cdc, "'connector' = 'topic', 'topic' = 'rates'", 1) + joined: false,
 	} {
 		after := strings.NewReplacer(joined, "", counted, "").Replace(before) + joined + counted
-		err := lostVersions(revise(t, revise(t, nil, before, planversion.Latest).Graph, after, planversion.Latest).outcomes)
+		err := lostVersions(revise(t, revise(t, nil, before).Graph, after).outcomes)
 		if (err != nil) != prevented {
 			t.Errorf("got the obstacle %v, want one: %t, for\n%s", err, prevented, before)
 		}
@@ -82,9 +81,9 @@ INSERT INTO o SELECT id, v * 2 FROM a WHERE v < 3; INSERT INTO p SELECT * FROM a
 		"'url' = 'postgres://localhost/shop', 'table' = 'other_rows'":         false,
 	} {
 		before := strings.Replace(text, "$p", options, 1)
-		was := revise(t, nil, before, planversion.Latest).Graph
+		was := revise(t, nil, before).Graph
 		for edit, deletes := range map[[2]string]bool{{"< 3", "< 2"}: true, {"SELECT id,", "SELECT -id,"}: true, {"v * 2", "v * 3"}: false} {
-			err := sharedDestination(revise(t, was, strings.Replace(before, edit[0], edit[1], 1), planversion.Latest).outcomes)
+			err := sharedDestination(revise(t, was, strings.Replace(before, edit[0], edit[1], 1)).outcomes)
 			if (err != nil) != (shared && deletes) {
 				t.Errorf("with %s, the edit %q has the obstacle %v", options, edit, err)
 			}

@@ -134,7 +134,6 @@ func (s *Service) enter(ctx context.Context, p *plan, final storedGraph, staging
 	if err := together( // each waits for several disk syncs
 		func() error { return s.makeTopics(ctx, p, len(commands) == 1) },
 		func() error { return about("store job graph", s.storePlan(ctx, p, final, staging)) },
-		func() error { return about("store pipeline file", s.PutObject(ctx, objects.File(p.spec), p.text)) },
 	); err != nil {
 		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
 	}
@@ -151,11 +150,14 @@ func (s *Service) enter(ctx context.Context, p *plan, final storedGraph, staging
 
 // sign records the author of a change, and whether tasks can be hot swapped to it.
 func (p *plan) sign(ctx context.Context, c *catalog.ApplyPipeline) {
-	c.By = auth.From(ctx).ID
+	if c.By = auth.From(ctx).ID; c.Migrates {
+		c.By = migrationAuthor
+		return
+	}
 	c.Alike = p.old != nil && p.savepoint == nil && jobgraph.Alike(p.oldGraph, p.Graph, registry.HotSwap())
 }
 
-// storePlan stores a graph together with the plan that it was built from. The caller holds naming until the catalog
+// storePlan stores a graph together with the file and the plan that it was built from. The caller holds naming until the catalog
 // refers to the graph.
 func (s *Service) storePlan(ctx context.Context, p *plan, final storedGraph, staging *backfill.StagingGraph) error {
 	b, err := pipelinespec.Store(p.File)
@@ -169,6 +171,7 @@ func (s *Service) storePlan(ctx context.Context, p *plan, final storedGraph, sta
 	}
 	return together(
 		func() error { return s.PutObject(ctx, objects.Graph(final.digest), final.encoded) },
+		func() error { return about("store pipeline file", s.PutObject(ctx, objects.File(p.spec), p.text)) },
 		func() error { // another version may have stored another plan for the same graph
 			return blob.PutVerified(ctx, s.Options.Blobs, objects.Plan(final.digest, p.spec), b, func(stored []byte) bool {
 				_, err := pipelinespec.Stored(stored)
@@ -188,7 +191,7 @@ func (s *Service) describeCommitted(result catalog.Result, verb, name string) (*
 	return s.Describe(state, now), nil
 }
 
-// errMoved reports that autoscaling changed the parallelism while a file was being planned for the previous one.
+// errMoved reports that autoscaling or a migration has replaced the revision for which a file was being planned.
 var errMoved = errors.New("was rescaled concurrently")
 
 // moved distinguishes a concurrent rescale from a conflict with another user's revision.
@@ -196,7 +199,7 @@ func (s *Service) moved(old *catalog.Pipeline, err error) error {
 	if old == nil || !errors.Is(err, catalog.ErrConflict) {
 		return err
 	}
-	if now, ok := s.Catalog().Pipeline(old.UID); ok && now.Current.Number != old.Current.Number && now.Current.Covers(old.Current.Number) {
+	if now, ok := s.Catalog().Pipeline(old.UID); ok && now.Current.Number != old.Current.Number && (now.Current.Covers(old.Current.Number) || isMigrationOf(s.Catalog(), now, old)) {
 		return errMoved
 	}
 	return err

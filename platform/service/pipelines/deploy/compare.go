@@ -8,7 +8,6 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -56,7 +55,7 @@ func (s *Service) planAndCompare(ctx context.Context, d *definition, o planOptio
 func (s *Service) compare(ctx context.Context, p *plan) (*comparison, error) {
 	c, err := compareWith(p, failures{})
 	if err != nil || p.retained != nil || p.old == nil || !holdsState(p.old) || p.sameDefinition() || !slices.ContainsFunc(c.outcomes, func(o outcome) bool {
-		return o.maintained && o.fate < changed && (len(relaxedOperators(p.oldGraph, p.Graph, o)) > 0 || liftsKeyLimit(p.oldGraph, p.Graph, o.previous, true))
+		return o.maintained && o.fate < changed && len(relaxedOperators(p.oldGraph, p.Graph, o)) > 0
 	}) {
 		return c, err
 	}
@@ -87,27 +86,29 @@ func compareWith(p *plan, failed failures) (_ *comparison, err error) {
 	return c, about("plan pipeline "+p.name(), err)
 }
 
-// leavesIncomplete reports whether a result may differ from its query after the plan is applied. Graphs of plan
-// version 1 cannot record that.
+// leavesIncomplete reports whether a result may differ from its query after the plan is applied. Only SQL records that.
 func (p *plan) leavesIncomplete(o outcome) bool {
 	inherited := o.previous != nil && (o.previous.Incomplete || slices.Contains(p.droppedDifferences, o.previous.ID))
 	accepted := p.acceptsLoss && p.continuesState() && o.maintained && (o.stale || o.startsEmpty && o.fate != added)
-	return p.Graph.PlanVersion != 0 && (inherited || accepted || p.resetsPositions())
+	return p.Graph.SQL && (inherited || accepted || p.resetsPositions())
 }
 
-// sameDefinition reports whether the pipeline already runs the same file, modules and plan version.
-func (p *plan) sameDefinition() bool {
-	return p.old.Current.Spec == p.spec && slices.Equal(p.old.Current.Modules, p.modules) && planversion.Of(p.oldGraph) == planversion.Of(p.Graph)
+// sameFile reports whether the pipeline already runs the same file and modules.
+func (p *plan) sameFile() bool {
+	return p.old.Current.Spec == p.spec && slices.Equal(p.old.Current.Modules, p.modules)
 }
+
+// sameDefinition is like sameFile, but also requires the same plan.
+func (p *plan) sameDefinition() bool { return p.sameFile() && !p.recompiled }
 
 // recomputesAll reports whether the user's file is unchanged, so that --backfill applies to all results.
-func (p *plan) recomputesAll() bool { return p.sameScript || p.sameDefinition() }
+func (p *plan) recomputesAll() bool { return p.sameScript || p.sameFile() }
 
 // diff returns a new description of the comparison for a client.
 func (c *comparison) diff() *weirv1.DiffPipelineResponse {
 	out := &weirv1.DiffPipelineResponse{Name: c.name(), Exists: c.old != nil, State: c.states, Takeover: c.takeover()}
 	out.Graph = graphLines(cmp.Or(c.oldGraph, &jobgraph.Graph{}), c.Graph)
-	setStartsEmpty(out, c.startingEmpty())
+	out.StartsEmpty = c.startingEmpty()
 	for _, o := range c.outcomes {
 		if o.stale && !o.missesHistory() {
 			out.Graph = append(out.Graph, "~ "+o.String())
@@ -143,9 +144,4 @@ func whenAsleep(after time.Duration) string {
 		return "never"
 	}
 	return "after " + after.String()
-}
-
-// setStartsEmpty sets the field starts_empty and its alias.
-func setStartsEmpty(diff *weirv1.DiffPipelineResponse, names []string) {
-	diff.StartsEmpty = names
 }

@@ -41,20 +41,12 @@ func readingChange(from, to *jobgraph.Graph, source string) string {
 		return ""
 	}
 	was, is := lineage.ConnectorOf(before), lineage.ConnectorOf(after)
-	columns, replanned := commonColumns(lineage.OutputSchema(before, 0), lineage.OutputSchema(after, 0)), from.PlanVersion != to.PlanVersion
+	columns := commonColumns(lineage.OutputSchema(before, 0), lineage.OutputSchema(after, 0))
 	earlier, later := readingSettings(was, columns), readingSettings(is, columns)
-	if replanned { // plan versions set different options to read empty CSV fields
-		earlier.SetRole(connector.RoleTuning, "empty_text")
-		later.SetRole(connector.RoleTuning, "empty_text")
-		if earlier.Has("null") != later.Has("null") {
-			delete(earlier, "null")
-			delete(later, "null")
-		}
-	}
 	if option := earlier.Changed(later, readingRoles...); option != "" {
-		return "option " + is.OptionName(option)
+		return "option " + option
 	}
-	if movesCSVFields(before, after, to.PlanVersion != 0 && !replanned) {
+	if movesCSVFields(before, after, to.SQL && !from.KeptOperators) {
 		return "the order of CSV fields"
 	}
 	for _, prefix := range []string{"", "key_"} {

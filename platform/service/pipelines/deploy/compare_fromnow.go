@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -72,9 +71,6 @@ func (p *plan) onlyAddedColumns(o *outcome) (names []string) {
 
 // extensionObstacle returns why added columns would make the other columns of a result wrong, or an empty string.
 func (p *plan) extensionObstacle(o *outcome) string {
-	if !planversion.Of(p.Graph).Has(planversion.AddedColumns) {
-		return "that requires plan version 3"
-	}
 	states := stateChanges(p.oldGraph, p.Graph, p.Reused)
 	for _, u := range slices.Backward(o.upstream) {
 		if slices.ContainsFunc(states, func(s *weirv1.StateChange) bool {

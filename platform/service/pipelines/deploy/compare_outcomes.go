@@ -117,8 +117,6 @@ func outcomes(from, to *jobgraph.Graph, changes []*weirv1.StateChange, failed fa
 			if failed.Expired {
 				o.cause += " (some dead letters have expired)"
 			}
-		case o.fate == continued && failed.mayRetractOversized(from, to, o.previous):
-			o.fate, o.cause = restarted, oversizedReason+", and would apply their retractions"
 		case o.fate == continued && slices.ContainsFunc(r.upstream, func(u *jobgraph.Operator) bool {
 			return empty[u.ID] && planner.Label(u) != "" && !registry.Of(u.Kind).UserState
 		}):

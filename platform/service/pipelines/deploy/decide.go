@@ -79,7 +79,7 @@ func (s *Service) decideBackfill(ctx context.Context, choice backfillChoice, fou
 		return nil, err
 	}
 	d := &decision{comparison: successor, changes: b.diff(), warnings: slices.Concat(b.planWarnings(), found, b.warnings, unwritable), backfill: b}
-	if setStartsEmpty(d.changes, choice.results); !b.explicit {
+	if d.changes.StartsEmpty = choice.results; !b.explicit {
 		d.changes.Backfills = choice.results
 	}
 	return d, nil

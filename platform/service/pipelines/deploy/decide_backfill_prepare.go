@@ -237,5 +237,5 @@ func (s *Service) rebuiltSince(p *catalog.Pipeline, from *jobgraph.Operator) boo
 // hasOrderedNames reports whether a source watches a directory and records only the name of the last file.
 func hasOrderedNames(o *jobgraph.Operator) bool {
 	c := lineage.ConnectorOf(o)
-	return c.Kind == connectors.File && c.Settings().Has("in_order")
+	return c.Kind == connectors.File && c.Settings().Has("ordered_names")
 }

@@ -42,7 +42,7 @@ func (s *Service) prepareSink(ctx context.Context, b *rebuild, o outcome) error 
 	}
 	var d *backfill.Difference
 	var incomparable error
-	doubtful := past.doubt != "" || b.explicit && (b.recomputesAll() || b.oldGraph.PlanVersion == 0 && o.fate != continued)
+	doubtful := past.doubt != "" || b.explicit && (b.recomputesAll() || (!b.oldGraph.SQL || b.oldGraph.KeptOperators) && o.fate != continued)
 	if previous != nil && slices.Contains(b.failed.Operators, previous.ID) {
 		b.warnings.add("check the destination, and then delete them", "the dead letters of %s stay open: a backfill writes the current rows of a keyed sink again, but does not repeat deletes or appended rows", o.name)
 	}
@@ -105,8 +105,10 @@ func (b *rebuild) historyOf(previous *result) (h sinkHistory) {
 	}
 	switch found := previous.dependencies(); {
 	case h.doubt != "":
-	case b.failed.Oversized && liftsKeyLimit(b.oldGraph, b.Graph, previous, false), b.failed.mayRetractOversized(b.oldGraph, b.Graph, previous):
-		h.doubt = "it " + oversizedReason // the previous query would run without that limit
+	case b.failed.Oversized || b.failed.Removed && b.oldGraph.NarrowKeys(): // the causes of removed dead letters are unknown
+		h.doubt = "it may lack rows that exceeded the size limit of a key"
+	case slices.ContainsFunc(previous.upstream, func(o *jobgraph.Operator) bool { return o.Fault != nil }):
+		h.doubt = "an earlier release has computed it with wrong results"
 	case previous.Incomplete:
 		h.doubt = "it was " + incompleteReason
 	case len(found) > 0:

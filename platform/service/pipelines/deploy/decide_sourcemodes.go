@@ -80,7 +80,7 @@ func changedSourceMode(before, after *jobgraph.Operator, read sourceProgress) st
 		delete(now, "key")
 	}
 	if option := old.Changed(now, connector.RoleProgress); option != "" {
-		return "source " + after.ID + " cannot continue from its offsets and would read its input again, because option " + is.OptionName(option) + " has changed"
+		return "source " + after.ID + " cannot continue from its offsets and would read its input again, because option " + option + " has changed"
 	}
 	removed := func(option string) bool { return strings.HasSuffix(option, "bounded") && !now.Has(option) } // a hybrid source has a prefix
 	if read.ended && (slices.ContainsFunc(slices.Collect(maps.Keys(old)), removed) || sourcebound.IsBounded(before) && !sourcebound.IsBounded(after)) {

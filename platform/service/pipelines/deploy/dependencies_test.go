@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/engine/operator/registry"
-	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 func TestTheDependenciesOfResults(t *testing.T) {
@@ -43,7 +42,7 @@ CREATE TABLE appended (k BIGINT, v DOUBLE) WITH ('connector' = 'topic', 'topic' 
 		{insert: "appended SELECT HOUR(window_start), SUM(id)" + hourly},
 		{insert: "appended SELECT id, SUM(id) OVER (ORDER BY ts) FROM a", want: registry.ArrivalOrder + ", " + registry.LateRows},
 	} {
-		r := resultsOf(revise(t, nil, c.settings+timedTables+sinks+"INSERT INTO "+c.insert, planversion.Latest).Graph)[0]
+		r := resultsOf(revise(t, nil, c.settings+timedTables+sinks+"INSERT INTO "+c.insert).Graph)[0]
 		_, keysRepeat := r.repeatsKeys()
 		if got := strings.Join(r.dependencies(), ", "); got != c.want || keysRepeat != c.keysRepeat {
 			t.Errorf("%s\ndepends on %q, repeats its keys: %t; want %q, %t", c.insert, got, keysRepeat, c.want, c.keysRepeat)

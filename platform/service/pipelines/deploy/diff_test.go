@@ -113,23 +113,22 @@ func TestStateIsTakenOverByTheNamesOfItsFields(t *testing.T) {
 	own := &m.Functions[0].State[0]
 	for name, c := range map[string]struct {
 		was, now string // now empty: refused
-		moved    bool
 	}{
-		"a field in front of another": {"1:clicks:int64", "1:clicks:int64,2:errors:int64", true},
-		"as it was":                   {"1:errors:int64,2:clicks:int64", "1:errors:int64,2:clicks:int64", false},
-		"another type":                {"1:clicks:utf8", "", false},
+		"a field in front of another": {"1:clicks:int64", "1:clicks:int64,2:errors:int64"},
+		"as it was":                   {"1:errors:int64,2:clicks:int64", "1:errors:int64,2:clicks:int64"},
+		"another type":                {"1:clicks:utf8", ""},
 	} {
 		old := &jobgraph.Operator{State: []jobgraph.State{{Name: "s", Kind: "value", Codec: "row", Value: c.was}}}
 		now := jobgraph.State{Name: "s", Kind: "value", Codec: "row", Value: own.Value}
-		version, err := adoptState(old, &now, own)
+		err := adoptState(old, &now, own)
 		if c.now == "" {
 			if err == nil {
 				t.Errorf("%s: it is taken for %s", name, now.Value)
 			}
 			continue
 		}
-		if err != nil || (version > 0) != c.moved || now.Value != c.now {
-			t.Errorf("%s: %s, moved %v, %v; want %s, %v", name, now.Value, version > 0, err, c.now, c.moved)
+		if err != nil || now.Value != c.now {
+			t.Errorf("%s: %s, %v; want %s", name, now.Value, err, c.now)
 		}
 	}
 }

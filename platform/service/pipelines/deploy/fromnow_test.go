@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -44,9 +43,9 @@ func TestColumnsAreAddedFromNowOrRejectedWithTheCause(t *testing.T) {
 		if c.column == "" { // an existing column changes too
 			was, is = "AS s", "+ 1 AS s, MAX(tax) AS x"
 		}
-		before := revise(t, nil, tables+strings.Replace(c.query, "@", was, 1), planversion.V3).Graph
+		before := revise(t, nil, tables+strings.Replace(c.query, "@", was, 1)).Graph
 		text := strings.Replace(c.query, "@", is, 1)
-		extended := revise(t, before, tables+text, planversion.V3).compare(t, running(before), planOptions{})
+		extended := revise(t, before, tables+text).compare(t, running(before), planOptions{})
 		_, err := extended.checkLosses(false, backfillChoice{})
 		if (err == nil) != (c.rejection == "") || err != nil && !strings.Contains(err.Error(), c.rejection) {
 			t.Errorf("%s: got %v, want %q", text, err, c.rejection)
@@ -55,7 +54,7 @@ func TestColumnsAreAddedFromNowOrRejectedWithTheCause(t *testing.T) {
 			continue
 		}
 		// The layout and the mark outlast the setting.
-		again := revise(t, extended.final.Graph, identityTables+text, planversion.V3).compare(t, running(extended.final.Graph), planOptions{})
+		again := revise(t, extended.final.Graph, identityTables+text).compare(t, running(extended.final.Graph), planOptions{})
 		if !again.outcomes[0].incomplete || again.final.digest != extended.final.digest {
 			t.Errorf("%s: applying it again loses the mark or changes the graph: %q", text, again.diff().GetGraph())
 		}

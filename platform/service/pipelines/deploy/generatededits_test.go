@@ -16,7 +16,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -30,23 +29,22 @@ func TestGeneratedEditsAreClassifiedByTheirMeaning(t *testing.T) {
 	for n := 0; n < testseed.Size(20, 80) || time.Now().Before(deadline); n++ {
 		seed := first + uint64(n)
 		random, script := rand.New(rand.NewPCG(seed, 0)), generatedScript{}
-		version := planversion.V2 + planversion.Version(random.IntN(int(planversion.Latest-planversion.V1)))
 		text, _ := script.expand(random, "script")
-		running := planWithFunctions(t, nil, text, version).Graph
+		running := planWithFunctions(t, nil, text).Graph
 		for range editsPerScript {
 			name, isChange := script.edit(random)
 			edited, _ := script.expand(random, "script")
-			e := planWithFunctions(t, running, edited, version)
+			e := planWithFunctions(t, running, edited)
 			affects := func(r *result) bool {
 				_, used := script.expand(random, strings.Fields(r.name)[0]) // "view" or "sink"
 				_, common := script.expand(random, "input")
 				return isChange && slices.Contains(slices.Concat(used, common), name)
 			}
 			if problem := misclassification(running, e, name, isChange, affects); problem != "" {
-				t.Fatalf("seed %d, version %d, edit of %q: %s\nbefore:\n%s\nafter:\n%s", seed, version, name, problem, text, edited)
+				t.Fatalf("seed %d, edit of %q: %s\nbefore:\n%s\nafter:\n%s", seed, name, problem, text, edited)
 			}
 			if text, running = edited, e.Graph; isChange { // as after a backfill
-				running = planWithFunctions(t, nil, text, version).Graph
+				running = planWithFunctions(t, nil, text).Graph
 			}
 		}
 	}
@@ -101,13 +99,13 @@ func (withFunctions) Module(name string) (planner.Module, bool) {
 	return planner.Module{Name: name, Digest: strings.Repeat("ab", 32), Manifest: m}, true
 }
 
-func planWithFunctions(t *testing.T, before *jobgraph.Graph, text string, version planversion.Version) edit {
+func planWithFunctions(t *testing.T, before *jobgraph.Graph, text string) edit {
 	t.Helper()
 	const header = `SET 'pipeline.name' = 'p'; SET 'execution.runtime-mode' = 'streaming';
 CREATE FUNCTION plain(x INT) RETURNS INT LANGUAGE WASM AS 'm#plain';
 CREATE FUNCTION awaiting(x INT) RETURNS INT LANGUAGE WASM AS 'm#awaiting' WITH ('endpoint.api.url' = 'http://api.test');
 `
-	f, problems := frontend.ParseVersion([]byte(header+text), nil, version)
+	f, problems := frontend.Parse([]byte(header+text), nil)
 	if len(problems) > 0 {
 		t.Fatalf("%v in\n%s", problems, text)
 	}

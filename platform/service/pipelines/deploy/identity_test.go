@@ -8,7 +8,6 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -32,9 +31,9 @@ type edit struct {
 	outcomes []outcome
 }
 
-func revise(t *testing.T, before *jobgraph.Graph, text string, version planversion.Version) edit {
+func revise(t *testing.T, before *jobgraph.Graph, text string) edit {
 	t.Helper()
-	f, problems := frontend.ParseVersion([]byte(text), nil, version)
+	f, problems := frontend.Parse([]byte(text), nil)
 	if len(problems) > 0 {
 		t.Fatalf("%v in\n%s", problems, text)
 	}
@@ -106,7 +105,7 @@ func TestStateIsIdentifiedByItsMeaning(t *testing.T) {
 		{grouped, "SUM(amount) AS total, MAX(tax) AS top", "MAX(tax) AS top, SUM(amount) AS total", ""},
 		{grouped, ", MAX(tax) AS top", "", ""},
 		{grouped, "SUM(amount) AS total, ", "", ""},
-		{window, "CREATE TABLE log", "SET 'state.backend.type' = 'disk'; CREATE TABLE log", "window in version 1"},
+		{window, "CREATE TABLE log", "SET 'state.backend.type' = 'disk'; CREATE TABLE log", ""},
 		{window, "COUNT(tax)", "CAST(NULL AS BIGINT)", ""},
 		{ranked, "amount, tax FROM", "amount FROM", ""},
 		{keyed, "id, name FROM", "id FROM", ""},
@@ -125,33 +124,27 @@ func TestStateIsIdentifiedByItsMeaning(t *testing.T) {
 		{joined, "h.name", "1 AS name", "equijoin view"}, // retractions must match the stored rows
 		{joined, "s JOIN", "s LEFT JOIN", "equijoin view"},
 	} {
-		for version := planversion.V1; version <= planversion.Latest; version++ {
-			text := identityTables + c.query
-			if !strings.Contains(text, c.old) {
-				t.Fatalf("the script does not contain %q", c.old)
-			}
-			was, edited := revise(t, nil, text, version).Graph, strings.Replace(text, c.old, c.now, 1)
-			e := revise(t, was, edited, version)
-			want, onlyFirst := strings.CutSuffix(c.lost, " in version 1")
-			if onlyFirst && version > planversion.V1 {
-				want = ""
-			}
-			if got := e.lost(was); got != want {
-				t.Errorf("version %d, %q in place of %q in %s\nloses the state of %q, want %q", version, c.now, c.old, c.query, got, want)
-			}
-			first, _ := e.Graph.Digest()
-			if second, _ := revise(t, e.Graph, edited, version).Graph.Digest(); first != second {
-				t.Errorf("version %d, %q in place of %q: applying the script again changes the job graph", version, c.now, c.old)
-			}
+		text := identityTables + c.query
+		if !strings.Contains(text, c.old) {
+			t.Fatalf("the script does not contain %q", c.old)
+		}
+		was, edited := revise(t, nil, text).Graph, strings.Replace(text, c.old, c.now, 1)
+		e := revise(t, was, edited)
+		if got := e.lost(was); got != c.lost {
+			t.Errorf("%q in place of %q in %s\nloses the state of %q, want %q", c.now, c.old, c.query, got, c.lost)
+		}
+		first, _ := e.Graph.Digest()
+		if second, _ := revise(t, e.Graph, edited).Graph.Digest(); first != second {
+			t.Errorf("%q in place of %q: applying the script again changes the job graph", c.now, c.old)
 		}
 	}
 }
 
 func TestADroppedAggregateCannotComeBack(t *testing.T) {
 	const both = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT city, SUM(amount) AS total, COUNT(tax) AS n FROM sales GROUP BY city;"
-	one := revise(t, revise(t, nil, both, planversion.V2).Graph, strings.Replace(both, ", COUNT(tax) AS n", "", 1), planversion.V2).Graph
+	one := revise(t, revise(t, nil, both).Graph, strings.Replace(both, ", COUNT(tax) AS n", "", 1)).Graph
 	for _, text := range []string{both, strings.Replace(both, "COUNT(tax)", "CAST(NULL AS BIGINT)", 1)} {
-		if lost := revise(t, one, text, planversion.V2).lost(one); !strings.Contains(lost, "view") {
+		if lost := revise(t, one, text).lost(one); !strings.Contains(lost, "view") {
 			t.Errorf("only the state of %q is lost by\n%s", lost, text)
 		}
 	}
@@ -159,8 +152,8 @@ func TestADroppedAggregateCannotComeBack(t *testing.T) {
 
 func TestRenamingATableKeepsItsOffsetsAndState(t *testing.T) {
 	const text = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT name, COUNT(*) AS n FROM shops GROUP BY name;"
-	was := revise(t, nil, text, planversion.V2).Graph
-	e := revise(t, was, strings.NewReplacer("TABLE shops", "TABLE stores", "FROM shops", "FROM stores").Replace(text), planversion.V2)
+	was := revise(t, nil, text).Graph
+	e := revise(t, was, strings.NewReplacer("TABLE shops", "TABLE stores", "FROM shops", "FROM stores").Replace(text))
 	if lost := e.lost(was); lost != "" || e.outcomes[0].stale {
 		t.Errorf("the state of %q is lost, and the view has the outcome %v", lost, e.outcomes[0])
 	}
@@ -169,9 +162,9 @@ func TestRenamingATableKeepsItsOffsetsAndState(t *testing.T) {
 func TestQueriesThatShareAnOperatorCanDiverge(t *testing.T) {
 	const query = " AS SELECT city, SUM(amount) AS total, MAX(tax) AS top FROM sales GROUP BY city;"
 	const text = identityTables + "CREATE MATERIALIZED VIEW v" + query + "CREATE MATERIALIZED VIEW w" + query
-	was := revise(t, nil, text, planversion.V2).Graph
+	was := revise(t, nil, text).Graph
 	for _, edited := range []string{strings.Replace(text, "AS total", "AS revenue", 1), strings.Replace(text, ", MAX(tax) AS top", "", 1)} {
-		for _, c := range revise(t, was, edited, planversion.V2).changes {
+		for _, c := range revise(t, was, edited).changes {
 			if c.GetKind() != weirv1.StateChange_KIND_KEPT {
 				t.Errorf("%v in\n%s", c, edited)
 			}
@@ -179,68 +172,30 @@ func TestQueriesThatShareAnOperatorCanDiverge(t *testing.T) {
 	}
 }
 
-func TestReplanningKeepsStateWithTheSameMeaning(t *testing.T) {
-	const text = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT name, SUM(size) AS n FROM shops WHERE size > 0 GROUP BY name;"
-	was := revise(t, nil, text, planversion.V1).Graph
-	if e := revise(t, was, text, planversion.V2); e.lost(was) != "" || e.outcomes[0].stale || e.Graph.PlanVersion != 2 {
-		t.Errorf("the changes are %v", e.changes)
-	}
-}
-
-// A server plans with the previous revision, and other programs without. For version 1 both must produce the released graph.
-func TestVersion1GraphsDoNotDependOnThePreviousRevision(t *testing.T) {
-	for _, query := range []string{
-		"INSERT INTO log SELECT city, 1, COUNT(DISTINCT tax + 1) FROM TABLE(TUMBLE(TABLE sales, DESCRIPTOR(ts), INTERVAL '1' HOUR)) GROUP BY city, window_start, window_end;",
-		"INSERT INTO log SELECT LISTAGG(city), 1, 1 FROM TABLE(TUMBLE(TABLE sales, DESCRIPTOR(ts), INTERVAL '1' HOUR)) GROUP BY window_start, window_end;",
-		"CREATE MATERIALIZED VIEW v AS SELECT name, COUNT(*) AS n, RAND() AS r FROM shops h JOIN (VALUES (1), (2)) AS c (id) ON h.id = c.id GROUP BY name;",
-	} {
-		f, problems := frontend.ParseVersion([]byte(identityTables+query), nil, planversion.V1)
-		if len(problems) > 0 {
-			t.Fatal(problems)
-		}
-		plain, problems := planner.Make(f, types{})
-		if len(problems) > 0 {
-			t.Fatal(problems)
-		}
-		want, _ := plain.Graph.Digest()
-		for _, before := range []*jobgraph.Graph{nil, plain.Graph} {
-			if got, _ := revise(t, before, identityTables+query, planversion.V1).Graph.Digest(); got != want {
-				t.Errorf("the job graph of %s differs", query)
-			}
-		}
-	}
-}
-
 func TestLostStateIsNamedByItsLabelAndLine(t *testing.T) {
 	const text = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT city, MAX(amount) AS most FROM sales GROUP BY city;"
-	for version, want := range map[planversion.Version]string{
-		planversion.V1: `cannot apply pipeline p: the state of "aggregation by city: MAX(amount)" and the state of "view v" would be lost, and view v would omit the input`,
-		planversion.V2: `cannot apply pipeline p: the state of "aggregation by city: MAX(amount)" (line 5) and the state of "view v" (line 5) would be lost, and view v would omit the input`,
-	} {
-		was := revise(t, nil, text, version).Graph
-		c := revise(t, was, strings.Replace(text, "MAX", "MIN", 1), version).compare(t, baseline{oldGraph: was, savepoint: &catalog.Savepoint{}, saved: &snapshot.Manifest{}}, planOptions{})
-		if _, err := c.checkLosses(false, backfillChoice{}); err == nil || !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("got  %v\nwant %s", err, want)
-		}
+	const want = `cannot apply pipeline p: the state of "aggregation by city: MAX(amount)" (line 5) and the state of "view v" (line 5) would be lost, and view v would omit the input`
+	was := revise(t, nil, text).Graph
+	c := revise(t, was, strings.Replace(text, "MAX", "MIN", 1)).compare(t, baseline{oldGraph: was, savepoint: &catalog.Savepoint{}, saved: &snapshot.Manifest{}}, planOptions{})
+	if _, err := c.checkLosses(false, backfillChoice{}); err == nil || !strings.HasPrefix(err.Error(), want) {
+		t.Errorf("got  %v\nwant %s", err, want)
 	}
 }
 
 // Without the rank or the key of its input, no columns tell the rows of a top-N apart, so the view counts equal rows.
 func TestATopNViewWithoutItsRankHasNoKey(t *testing.T) {
 	const query = "CREATE MATERIALIZED VIEW v AS SELECT size, name FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY name ORDER BY id) AS n FROM shops) WHERE n <= 2;"
-	for version := planversion.V1; version <= planversion.Latest; version++ {
-		g := revise(t, nil, identityTables+query, version).Graph
-		if !pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool { return strings.Contains(string(o.Config), `"counted":true`) }) {
-			t.Errorf("version %d: the view does not count its rows", version)
-		}
+	g := revise(t, nil, identityTables+query).Graph
+	if !pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool { return strings.Contains(string(o.Config), `"counted":true`) }) {
+		t.Errorf("the view does not count its rows")
 	}
 }
 
 // A result is marked only in the stored graph, and only if the user has accepted a loss of state that existed.
 func TestAcceptedLossesMarkTheStoredGraphOnly(t *testing.T) {
 	const text = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT city, MAX(amount) AS most FROM sales GROUP BY city;"
-	was := revise(t, nil, text, planversion.Latest).Graph
-	e := revise(t, was, strings.Replace(text, "MAX", "MIN", 1), planversion.Latest)
+	was := revise(t, nil, text).Graph
+	e := revise(t, was, strings.Replace(text, "MAX", "MIN", 1))
 	marked := func(g *jobgraph.Graph) bool {
 		return pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool { return o.Incomplete })
 	}

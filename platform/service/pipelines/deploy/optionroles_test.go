@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -35,7 +34,7 @@ const (
 	onBucket   = keyed + "'url' = 'nats://host1', 'bucket' = 'a'"
 	onRabbit   = "'url' = 'amqp://host1', 'queue' = 'a'"
 	onMQTT     = "'url' = 'mqtt://host1', 'topic' = 'a'"
-	onHashes   = keyed + "'url' = 'redis://host1', 'hashes' = 'a:'"
+	onHashes   = keyed + "'url' = 'redis://host1', 'hash_prefix' = 'a:'"
 	inCatalog  = "'catalog' = 'http://host1', 'table' = 'shop.t'"
 	generating = "'start_time' = '2026-01-01T00:00:00Z'"
 	faking     = generating + ", 'fields.id.expression' = '1', 'fields.f.expression' = '1'"
@@ -152,7 +151,7 @@ func stops(t *testing.T, kind, name string, r plannedScript, f *connector.Field)
 	}
 	old := &catalog.Pipeline{}
 	old.Job.State = catalog.JobRunning
-	c := revise(t, running, script, planversion.Latest).compare(t, baseline{old: old, oldGraph: running}, planOptions{})
+	c := revise(t, running, script).compare(t, baseline{old: old, oldGraph: running}, planOptions{})
 	_, err = c.checkLosses(false, backfillChoice{})
 	return cmp.Or(c.checkSourceModes(t.Context(), nil), err) != nil
 }
@@ -230,7 +229,7 @@ func TestApplyFollowsTheRoleOfEveryOption(t *testing.T) {
 			t.Run(c.Name+" "+kind, func(t *testing.T) {
 				var tables []plannedScript
 				for _, text := range validScripts(kind, c.Name) {
-					graph, err := jobgraph.Encode(revise(t, nil, text, planversion.Latest).Graph)
+					graph, err := jobgraph.Encode(revise(t, nil, text).Graph)
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -271,9 +270,9 @@ func TestEquivalentAndRelatedOptions(t *testing.T) {
 	}
 	checkEdits(t, strings.Replace(scriptWith(sink.Kind, "file", "'path' = '/data/'"+asChange), "MAX(f) FROM input GROUP BY id", "f FROM input", 1), []revision{{"changelog-json", "json", "~sink t"}})
 	script := scriptWith(source.Kind, "postgres-cdc", keyed+onPostgres)
-	was := revise(t, nil, script, planversion.Latest).Graph
+	was := revise(t, nil, script).Graph
 	for url, want := range map[string]bool{"'url' = 'postgres://host1/other'": true, "'hostname' = 'host2', 'database' = 'shop', 'schema_name' = 'public'": false} {
-		e := revise(t, was, strings.Replace(script, "'url' = 'postgres://host1/shop'", url, 1), planversion.Latest)
+		e := revise(t, was, strings.Replace(script, "'url' = 'postgres://host1/shop'", url, 1))
 		if got := strings.Contains(e.lost(was), source.Kind); got != want {
 			t.Errorf("%s: the source starts over: %t, want %t", url, got, want)
 		}
@@ -288,9 +287,9 @@ sources:
 sinks:
   o: {input: a, topic: o, format: json}
 `
-	was := revise(t, nil, text, planversion.Latest).Graph
+	was := revise(t, nil, text).Graph
 	for _, e := range []revision{{"one", "two", source.Kind}, {"one", `"one;two"`, source.Kind}, {"host1", "host2", ""}} {
-		if got := revise(t, was, strings.Replace(text, e.old, e.now, 1), planversion.Latest).lost(was); got != e.want {
+		if got := revise(t, was, strings.Replace(text, e.old, e.now, 1)).lost(was); got != e.want {
 			t.Errorf("replacing %s with %s loses the state of %q, want %q", e.old, e.now, got, e.want)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -22,8 +21,8 @@ CREATE MATERIALIZED VIEW v AS `
 		predicted = tables + "SELECT label FROM ML_PREDICT(TABLE s, MODEL m, DESCRIPTOR(text));"
 	)
 	for _, e := range []revision{{plain, predicted, "does not wait"}, {predicted, plain, "does not wait"}, {plain, plain, ""}} {
-		was := revise(t, nil, e.old, planversion.Latest).Graph
-		view := revise(t, was, e.now, planversion.Latest).outcomes[0]
+		was := revise(t, nil, e.old).Graph
+		view := revise(t, was, e.now).outcomes[0]
 		for _, accepted := range []bool{false, true} {
 			b := rebuildThatAccepts(accepted)
 			err := new(Service).checkPendingWork(t.Context(), b, view)
@@ -54,7 +53,7 @@ func TestABackfillWithTheTimersOrEndpointsOfAKeyedFunctionRequiresConsent(t *tes
 		if err != nil {
 			t.Fatal(err)
 		}
-		without := resultsOf(revise(t, nil, timedTables+c.query, planversion.Latest).Graph)[0]
+		without := resultsOf(revise(t, nil, timedTables+c.query).Graph)[0]
 		with := *without
 		with.upstream = append(with.upstream, &jobgraph.Operator{ID: "f", Kind: udf.Kind, Config: fmt.Appendf(nil, `{"module":%q,"function":"f"}`, module)})
 		s := &Service{Service: &pipelines.Service{}}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
@@ -82,11 +83,8 @@ func (s *Service) plan(ctx context.Context, d *definition, o planOptions) (_ *pl
 	if err := s.adapt(ctx, p); err != nil {
 		return nil, fmt.Errorf("plan pipeline %s: %w", d.name(), err)
 	}
-	if d.retained == nil {
-		p.Warnings = append(p.Warnings, planner.UpgradeWarnings(d.oldGraph, p.Graph)...)
-		if o.canary != 0 {
-			err = s.addCanary(ctx, p)
-		}
+	if d.retained == nil && o.canary != 0 {
+		err = s.addCanary(ctx, p)
 	}
 	return p, err
 }
@@ -115,7 +113,10 @@ func (s *Service) checkSubmission(ctx context.Context, p *plan) error {
 
 // adapt carries over from the baseline's graph what the text does not determine.
 func (s *Service) adapt(ctx context.Context, p *plan) error {
-	p.Graph.EditedState = p.oldGraph != nil && p.oldGraph.EditedState
+	if old := p.oldGraph; old != nil {
+		p.Graph.EditedState = old.EditedState
+		migrate.Inherit(p.Graph, old)
+	}
 	if err := p.keepCanary(); err != nil {
 		return err
 	}

@@ -7,9 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/frontend"
-	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -29,19 +27,6 @@ type world struct {
 
 	definition *definition // that is being planned; empty if there is none
 	options    planOptions
-}
-
-// Renewed implements planner.Renewal.
-func (w *world) Renewed() bool {
-	return w.definition.same == nil || planner.IsRenewed(w.definition.same)
-}
-
-// BoundsTime implements planner.Bounding.
-func (w *world) BoundsTime() bool {
-	return w.definition.same == nil || pipelines.AnyOperator(w.definition.same, func(o *jobgraph.Operator) bool {
-		c := physical.As[source.Config](o)
-		return c != nil && c.MaxAheadMs > 0
-	})
 }
 
 // SharesLogs implements planner.LogSharing.

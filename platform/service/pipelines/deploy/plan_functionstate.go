@@ -18,7 +18,7 @@ type namedState struct{ operator, state string }
 // adoptFunctionState gives the planned states of functions the schemas with which they are already stored. A field is
 // identified by its name, wherever an edit has moved it. Ambiguous changes are recorded for the comparison.
 func (s *Service) adoptFunctionState(ctx context.Context, p *plan) error {
-	p.unreadable, p.Graph.Version = map[namedState]string{}, p.Graph.Lowest()
+	p.unreadable = map[namedState]string{}
 	for o, now := range physical.Nodes[udf.Config](p.Graph) {
 		var old *jobgraph.Operator
 		if p.oldGraph != nil {
@@ -48,19 +48,16 @@ func (s *Service) adoptFunctionState(ctx context.Context, p *plan) error {
 			if o.State[k].Value = own.Value; old == nil || own.Row() == nil {
 				continue
 			}
-			version, err := adoptState(old, &o.State[k], own)
-			if err != nil {
+			if err := adoptState(old, &o.State[k], own); err != nil {
 				p.unreadable[namedState{o.ID, own.Name}] = drifted(err)
 			}
-			p.Graph.Version = max(p.Graph.Version, version)
 		}
 	}
 	return nil
 }
 
-// adoptState adopts the schema of the stored state with the same name. It returns the graph version that the
-// translation of field IDs requires, or 0.
-func adoptState(old *jobgraph.Operator, now *jobgraph.State, own *manifest.State) (version int, err error) {
+// adoptState adopts the schema of the stored state with the same name.
+func adoptState(old *jobgraph.Operator, now *jobgraph.State, own *manifest.State) error {
 	for i := range old.State {
 		was := &old.State[i]
 		if was.Name != now.Name || was.Codec != now.Codec || was.Kind != now.Kind || was.Value == now.Value {
@@ -68,22 +65,16 @@ func adoptState(old *jobgraph.Operator, now *jobgraph.State, own *manifest.State
 		}
 		stored, err := row.Parse(was.Value)
 		if err != nil {
-			return 0, fmt.Errorf("cannot read the stored schema of state %s: %w", was.Name, err)
+			return fmt.Errorf("cannot read the stored schema of state %s: %w", was.Name, err)
 		}
 		shape, err := row.Adopt(stored, own.Row(), own.Placed)
 		if err != nil {
-			return 0, err
+			return err
 		}
 		now.Value = shape.String()
-		switch toStored, _ := row.Renumber(own.Row(), shape); {
-		case toStored == nil:
-			return 0, nil
-		case toStored.Nested():
-			return jobgraph.RenumberedMembers, nil
-		}
-		return jobgraph.Renumbered, nil
+		break
 	}
-	return 0, nil
+	return nil
 }
 
 // drifted explains why one schema cannot be read as another, for a message that shows both.

@@ -14,10 +14,10 @@ import (
 const maxFormerDestinations = 100
 
 // recordFormerDestinations records in the graph where earlier revisions have written, so that a sink which is added again
-// does not assume an empty destination. Plan version 1 keeps the graph format of its release.
+// does not assume an empty destination.
 func (p *plan) recordFormerDestinations() {
 	from := cmp.Or(p.oldGraph, p.replaced)
-	if from == nil || p.Graph.PlanVersion == 0 {
+	if from == nil || !p.Graph.SQL {
 		return
 	}
 	former, current := slices.Clone(from.FormerDestinations), resultsOf(p.Graph)
@@ -43,7 +43,7 @@ func (p *plan) keepDifferences() error {
 	if p.savepoint != nil {
 		same, pending = p.savepoint.Spec == p.spec, backfill.Pending(p.saved)
 	}
-	if !pending && (!same || p.oldGraph.PlanVersion != p.Graph.PlanVersion) {
+	if !pending && (!same || p.recompiled) {
 		return nil
 	}
 	for _, d := range backfill.DifferencesOf(p.oldGraph) {

@@ -23,7 +23,6 @@ func (s *Service) adoptTimers(ctx context.Context, p *plan, o *jobgraph.Operator
 	if err := s.timersLike(ctx, p, o.ID, was, now); err != nil || now.Timers == nil {
 		return err
 	}
-	p.Graph.Version = max(p.Graph.Version, jobgraph.NamedTimers)
 	return physical.Edit(o, func(c *udf.Config) error {
 		c.Timers = now.Timers
 		return nil

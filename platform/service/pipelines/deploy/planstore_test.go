@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
+	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -17,21 +18,15 @@ func TestAnUnchangedScriptKeepsItsStoredPlan(t *testing.T) {
 		return &pipelinespec.Pipeline{Namespace: pipelinespec.Text{Value: "n"}, Operators: []pipelinespec.Operator{{Name: pipelinespec.Text{Value: operator}}}}
 	}
 	p, final := &plan{definition: &definition{text: text, spec: jobgraph.DigestOf(text)}}, storedGraph{encoded: graph, digest: jobgraph.DigestOf(graph)}
-	now := named("as a later build names it")
-	operator := func(text []byte) string {
-		return s.kept(t.Context(), now, text, final.digest, p.spec).Operators[0].Name.Value
-	}
-	if got := operator(text); got != "as a later build names it" {
-		t.Errorf("with no plan kept it is %q", got)
-	}
 	p.Plan = &planner.Plan{File: named("as it was")}
 	if err := s.storePlan(t.Context(), p, final, nil); err != nil {
 		t.Fatal(err)
 	}
-	if got := operator(text); got != "as it was" {
-		t.Errorf("the same text has %q", got)
-	}
-	if got := operator([]byte("INSERT INTO counts … WHERE …")); got != "as a later build names it" {
-		t.Errorf("another text has %q", got)
+	for text, want := range map[string]string{string(text): "as it was", "INSERT INTO counts … WHERE …": "as a later build names it"} {
+		submitted := definition{text: []byte(text), submitted: named("as a later build names it")}
+		d, err := s.continuing(t.Context(), submitted, &jobgraph.Graph{Version: jobgraph.FormatVersion}, &catalog.Revision{Graph: final.digest, Spec: p.spec})
+		if err != nil || d.compiled.Operators[0].Name.Value != want {
+			t.Errorf("%s: got %+v, %v; want %q", text, d, err, want)
+		}
 	}
 }

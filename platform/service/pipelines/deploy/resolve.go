@@ -8,8 +8,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/plan/frontend"
-	"github.com/weirstream/weir/platform/plan/legacy"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -26,11 +25,15 @@ type definition struct {
 	text      []byte         // self-contained, as it is stored
 	spec      catalog.Digest // of the text
 	compiled  *pipelinespec.Pipeline
-	same      *jobgraph.Graph // the graph with which this text has run; nil if the text is new
+	// recompiled is set if compiled is not the plan of the baseline, even if the text is the same.
+	recompiled bool
+	migration  migrate.Choice  // of a retained revision without a stored plan
+	same       *jobgraph.Graph // the graph with which this text has run; nil if the text is new
 
 	// retained is the revision that is planned again, with its own modules. If it is nil, the other fields apply.
 	retained   *catalog.Revision
 	submission submission
+	submitted  *pipelinespec.Pipeline // the result of compiling it
 	tolerated  []pipelinespec.Problem // errors in a text that an earlier release has accepted
 	rescaling  *rescaling             // that the text does not override; nil if there is none
 	sameScript bool                   // it differs from the running script only in the columns that were inferred
@@ -95,7 +98,7 @@ func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string
 	if err != nil {
 		return nil, err
 	}
-	in.replan = replan && frontend.IsSQL(in.text) // the operators of a pipeline file could not keep their state
+	in.replan = replan
 	d, err := s.define(ctx, in)
 	if err != nil {
 		return nil, err
@@ -105,11 +108,7 @@ func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string
 
 // resolveRequest is like resolve, but also applies the flags of a request.
 func (s *Service) resolveRequest(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*definition, error) {
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), r.GetReplan())
-	if err == nil && r.GetReplan() && r.GetBackfill() && len(legacy.SparseViews(d.oldGraph)) > 0 {
-		d.submission.backfill = true
-		d, err = s.define(ctx, d.submission)
-	}
+	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), r.GetReplan() || r.GetBackfill())
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}
@@ -143,7 +142,7 @@ func (s *Service) define(ctx context.Context, in submission) (_ *definition, err
 	if d.namespace, err = namespaceOf(ctx, state, file, in.namespace); err != nil {
 		return nil, err
 	}
-	file.Namespace.Value, d.compiled, d.tolerated = d.namespace, file, tolerated
+	file.Namespace.Value, d.submitted, d.compiled, d.tolerated = d.namespace, file, file, tolerated
 	old, ok := state.PipelineNamed(d.namespace, d.name())
 	if !ok {
 		return d, nil
@@ -157,10 +156,10 @@ func (s *Service) define(ctx context.Context, in submission) (_ *definition, err
 	if d.old = old; old.Current.Spec == d.spec {
 		d.same = d.oldGraph
 	}
-	if file, err = s.keepAppending(ctx, file, d.text, d.oldGraph, old.Current.Spec); err != nil {
+	if d, err = s.continuing(ctx, *d, d.oldGraph, &old.Current); err != nil {
 		return nil, err
 	}
-	d.compiled = s.kept(ctx, file, d.text, old.Current.Graph, old.Current.Spec).At(widthOf(old))
+	d.compiled = d.compiled.At(widthOf(old))
 	d.rescaling = s.rescalingOf(ctx, old, d.compiled)
 	d.sameScript, err = s.hasOrigin(ctx, old, in.origin)
 	return d, err
@@ -186,16 +185,28 @@ func namespaceOf(ctx context.Context, state *catalog.State, file *pipelinespec.P
 // resolveRevision returns the definition of a retained revision, for the current state of its pipeline.
 func (s *Service) resolveRevision(ctx context.Context, old *catalog.Pipeline, rev *catalog.Revision) (_ *definition, err error) {
 	d := &definition{baseline: baseline{old: old}, namespace: old.Namespace, spec: rev.Spec, retained: rev}
-	if d.text, err = s.ReadObject(ctx, objects.File(rev.Spec), rev.Spec); err != nil {
-		return nil, fmt.Errorf("cannot read the pipeline file: %w", err)
-	}
 	if d.oldGraph, err = s.StoredGraph(ctx, old.Current.Graph); err != nil {
 		return nil, err
 	}
 	if d.same, err = s.StoredGraph(ctx, rev.Graph); err != nil {
 		return nil, err
 	}
-	d.compiled, err = s.compileRevision(ctx, d.namespace, d.text, d.same, rev.Graph, rev.Spec)
+	if d.text, err = s.ReadObject(ctx, objects.File(rev.Spec), rev.Spec); err != nil {
+		return nil, fmt.Errorf("cannot read the pipeline file: %w", err)
+	}
+	if migrate.IsFormer(d.same) {
+		d.text = migrate.Text(d.text)
+		d.spec = jobgraph.DigestOf(d.text)
+	}
+	if d.migration, err = s.planOf(ctx, d.namespace, d.text, d.same, rev); err != nil {
+		return nil, err
+	}
+	if d.compiled = d.migration.Plan; d.compiled != nil {
+		return d, nil
+	}
+	if d.compiled, err = s.compile(ctx, d.namespace, d.text); err == nil {
+		d.recompiled, d.compiled.Namespace.Value = true, d.namespace
+	}
 	return d, err
 }
 

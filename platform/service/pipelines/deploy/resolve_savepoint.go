@@ -5,8 +5,6 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -44,17 +42,13 @@ func (s *Service) fromSavepoint(ctx context.Context, d *definition, id string, a
 	if err != nil {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrDamaged, "savepoint %s: %w", id, err), "import an exported copy of the savepoint, or use another savepoint")
 	}
-	var file *pipelinespec.Pipeline
-	if planversion.Of(graph) != d.compiled.Version() && !d.submission.replan {
-		file, err = s.compileRevision(ctx, d.namespace, d.text, graph, sp.Graph, sp.Spec)
-	} else {
-		file, err = s.keepAppending(ctx, d.compiled, d.text, graph, sp.Spec)
-	}
+	next, err := s.continuing(ctx, *d, graph, revisionOf(s.Catalog(), sp, graph))
 	if err != nil {
-		d.submission.attributeProblems(err)
 		return nil, err
 	}
-	next := d.with(s.kept(ctx, file, d.text, sp.Graph, sp.Spec))
+	if next.old != nil {
+		next.compiled = next.compiled.At(widthOf(next.old))
+	}
 	next.oldGraph, next.savepoint, next.saved, next.positions = graph, sp, m, at
 	return next, nil
 }

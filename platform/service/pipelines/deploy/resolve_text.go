@@ -26,8 +26,7 @@ type submission struct {
 	// typed and withTables are the text before and after the definitions of persistent tables were appended.
 	typed, withTables []byte
 
-	replan   bool // move to the latest plan version
-	backfill bool // --backfill accompanies replan
+	replan bool // compile the text even if the pipeline already runs it
 }
 
 // complete makes a SQL script self-contained, so that a revision does not change with the catalog or with external
@@ -89,10 +88,10 @@ func (s *Service) previousScript(ctx context.Context, namespace, savepoint strin
 	}
 	state := s.Catalog()
 	if sp, ok := state.Savepoint(savepoint); ok && sp.Namespace == namespace {
-		return s.ReadObject(ctx, objects.File(sp.Spec), sp.Spec)
+		return s.StoredText(ctx, sp.Graph, sp.Spec)
 	}
 	if p, ok := state.PipelineNamed(namespace, frontend.ScriptName(script)); ok {
-		return s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
+		return s.StoredText(ctx, p.Current.Graph, p.Current.Spec)
 	}
 	return nil, nil
 }

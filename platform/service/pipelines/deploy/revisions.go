@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/service/pipelines"
-	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -32,7 +31,7 @@ func (s *Service) Revisions(ctx context.Context, r *weirv1.ListRevisionsRequest)
 	var before *catalog.PastRevision
 	from := ""
 	for _, k := range pastRevisions(state, p) {
-		file, err := s.ReadObject(ctx, objects.File(k.Revision.Spec), k.Revision.Spec)
+		file, err := s.StoredText(ctx, k.Revision.Graph, k.Revision.Spec)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the file for revision %d of pipeline %s: %w", k.Number(), p.Name, err)
 		}

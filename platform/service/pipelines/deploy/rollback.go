@@ -65,7 +65,14 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 
 // earlier finds the revision to roll back to. 0 selects the last one before the current revision that was not itself rolled back.
 func earlier(state *catalog.State, p *catalog.Pipeline, number uint64) (*catalog.PastRevision, error) {
+	var migrated uint64 // the revision that a migration has replaced with the current one
 	for _, k := range slices.Backward(pastRevisions(state, p)) {
+		if p.Current.Covers(k.Number()) && k.By == migrationAuthor {
+			migrated = k.Number() - 1
+		} else if number == 0 && migrated != 0 && k.Number() <= migrated {
+			migrated = 0
+			continue
+		}
 		if number == k.Number() && k.Revision.Canary != 0 && !p.Current.Covers(number) {
 			return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot roll back pipeline %s: revision %d was a canary that processed only %s of the keys", p.Name, number, pipelines.ShareText(k.Revision.Canary)),
 				"weir pipeline revisions %s --file %d prints its file; apply that file, with or without --canary", p.Name, number)
@@ -84,15 +91,25 @@ func earlier(state *catalog.State, p *catalog.Pipeline, number uint64) (*catalog
 // planRollback plans an earlier revision again, with its modules and its parallelism.
 func (s *Service) planRollback(ctx context.Context, old *catalog.Pipeline, rev *catalog.Revision, acceptsLoss bool) (*comparison, error) {
 	d, err := s.resolveRevision(ctx, old, rev)
-	if err == nil {
-		d, err = s.afterBackfill(ctx, d)
-	}
 	if err != nil {
 		return nil, err
 	}
-	options := planOptions{acceptsLoss: acceptsLoss, ownSlots: rev.FileSlots}
+	c, err := s.planAgain(ctx, d, acceptsLoss)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.checkTopics(s.Catalog())
+}
+
+// planAgain plans a retained revision with the parallelism at which it has run.
+func (s *Service) planAgain(ctx context.Context, d *definition, acceptsLoss bool) (*comparison, error) {
+	d, err := s.afterBackfill(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	options := planOptions{acceptsLoss: acceptsLoss, ownSlots: d.retained.FileSlots}
 	if d.compiled.Follows != (pipelinespec.Range{}) {
-		d = d.with(d.compiled.At(widthOf(old)))
+		d = d.with(d.compiled.At(widthOf(d.old)))
 	} else {
 		var graphIDs map[string]string
 		if then, err := s.place(ctx, d.asItRan(), planOptions{}); err == nil { // otherwise, the plan below reports the cause
@@ -102,9 +119,5 @@ func (s *Service) planRollback(ctx context.Context, old *catalog.Pipeline, rev *
 			return nil, err
 		}
 	}
-	c, err := s.planAndCompare(ctx, d, options)
-	if err != nil {
-		return nil, err
-	}
-	return c, c.checkTopics(s.Catalog())
+	return s.planAndCompare(ctx, d, options)
 }

@@ -2,8 +2,6 @@ package deploy
 
 import (
 	"testing"
-
-	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 func TestKeyedSinksWithOneDestinationCauseAWarning(t *testing.T) {
@@ -13,7 +11,7 @@ func TestKeyedSinksWithOneDestinationCauseAWarning(t *testing.T) {
 	script := "SET 'pipeline.name' = 'p';" + table("u", "u") + table("a", "out") + table("same", "out") + table("other", "other") +
 		"INSERT INTO a SELECT * FROM u WHERE n > 2;"
 	for target, want := range map[string]int{"same": 1, "other": 0, "a": 0} {
-		p := revise(t, nil, script+"INSERT INTO "+target+" SELECT * FROM u WHERE n <= 2;", planversion.V2)
+		p := revise(t, nil, script+"INSERT INTO "+target+" SELECT * FROM u WHERE n <= 2;")
 		if got := sharedKeyWarnings(resultsOf(p.Graph)); len(got) != want {
 			t.Errorf("second INSERT into %s: got the warnings %v, want %d", target, got, want)
 		}

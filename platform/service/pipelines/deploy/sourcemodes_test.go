@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -66,8 +65,8 @@ func TestSourceOptionsThatInvalidatePositions(t *testing.T) {
 		{watched, files + ", 'watch' = '5 s', 'ordered_names' = 'false'", "", ""},
 		{topic, bounded, "", ""},
 	} {
-		was := revise(t, nil, script(e.old), planversion.Latest).Graph
-		now := revise(t, was, script(e.now), planversion.Latest)
+		was := revise(t, nil, script(e.old)).Graph
+		now := revise(t, was, script(e.now))
 		check := func(start string, from baseline, want string) {
 			from.oldGraph = was
 			if err := now.compare(t, from, planOptions{}).checkSourceModes(t.Context(), nil); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 // revision replaces old with now in a pipeline. want lists the changed (~) and added (+) results.
@@ -13,26 +12,19 @@ type revision struct{ old, now, want string }
 
 func checkEdits(t *testing.T, text string, edits []revision) {
 	t.Helper()
-	for version := planversion.V1; version <= planversion.Latest; version++ {
-		checkEditsWith(t, text, edits, version)
-	}
-}
-
-func checkEditsWith(t *testing.T, text string, edits []revision, version planversion.Version) {
-	t.Helper()
-	was := revise(t, nil, text, version).Graph
+	was := revise(t, nil, text).Graph
 	for _, e := range edits {
 		if !strings.Contains(text, e.old) {
 			t.Fatalf("the pipeline does not contain %q", e.old)
 		}
 		var got []string
-		for _, s := range revise(t, was, strings.ReplaceAll(text, e.old, e.now), version).outcomes {
+		for _, s := range revise(t, was, strings.ReplaceAll(text, e.old, e.now)).outcomes {
 			if s.stale {
 				got = append(got, map[bool]string{false: "~", true: "+"}[s.fate == added]+s.name)
 			}
 		}
 		if strings.Join(got, ", ") != e.want {
-			t.Errorf("version %d, replacing %q with %q: stale results are %q, want %q", version, e.old, e.now, got, e.want)
+			t.Errorf("replacing %q with %q: stale results are %q, want %q", e.old, e.now, got, e.want)
 		}
 	}
 }
@@ -168,9 +160,9 @@ CREATE TABLE events (k STRING) WITH ('connector' = 'topic', 'topic' = 'e', 'form
 CREATE MATERIALIZED VIEW counts AS SELECT k, COUNT(*) AS n FROM events GROUP BY k;`
 	checkEdits(t, text, []revision{{ttl, "", "~view counts"}, {"1 d", "2 d", "~view counts"}, {"1 d", "24 h", ""}})
 
-	was := revise(t, nil, text, planversion.Latest).Graph
+	was := revise(t, nil, text).Graph
 	for duration, want := range map[string]int{"24 h": 0, "2 d": 1} {
-		c := revise(t, was, strings.Replace(text, "1 d", duration, 1), planversion.Latest).compare(t, baseline{oldGraph: was}, planOptions{})
+		c := revise(t, was, strings.Replace(text, "1 d", duration, 1)).compare(t, baseline{oldGraph: was}, planOptions{})
 		if got := c.ttlWarnings(); len(got) != want {
 			t.Errorf("changing the TTL to %s gives the warnings %v, want %d", duration, got, want)
 		}
@@ -206,7 +198,7 @@ func TestEditsAfterDeadLetters(t *testing.T) {
 	const text = `SET 'pipeline.name' = 'p';
 CREATE TABLE events (k INT, v INT, w INT) WITH ('connector' = 'topic', 'topic' = 'e', 'format' = 'json');
 CREATE MATERIALIZED VIEW totals AS SELECT k, COUNT(*) AS n, SUM(10 / v) AS q, MAX(w) AS m FROM events GROUP BY k;`
-	was := revise(t, nil, text, planversion.Latest).Graph
+	was := revise(t, nil, text).Graph
 	for _, c := range []struct {
 		old, now, failedKind string
 		stale                bool
@@ -223,7 +215,7 @@ CREATE MATERIALIZED VIEW totals AS SELECT k, COUNT(*) AS n, SUM(10 / v) AS q, MA
 				failed.Operators = append(failed.Operators, o.ID)
 			}
 		}
-		now := revise(t, was, strings.Replace(text, c.old, c.now, 1), planversion.Latest)
+		now := revise(t, was, strings.Replace(text, c.old, c.now, 1))
 		if o := outcomes(was, now.Graph, now.changes, failed, false)[0]; (o.fate == changed) != c.stale {
 			t.Errorf("replacing %q with %q after a dead letter of a %s: %s, want stale: %t", c.old, c.now, c.failedKind, o, c.stale)
 		}

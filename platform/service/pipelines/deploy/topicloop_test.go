@@ -2,8 +2,6 @@ package deploy
 
 import (
 	"testing"
-
-	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 func TestATopicPatternThatMatchesTheSinkCausesAWarning(t *testing.T) {
@@ -13,7 +11,7 @@ func TestATopicPatternThatMatchesTheSinkCausesAWarning(t *testing.T) {
 		const table = " (id INT) WITH ('connector' = 'kafka', 'format' = 'json', "
 		script := "SET 'pipeline.name' = 'p'; CREATE TABLE i" + table + "'brokers' = 'a:1', 'topic-pattern' = 'in-.*');" +
 			"CREATE TABLE o" + table + options + "); INSERT INTO o SELECT * FROM i;"
-		p := revise(t, nil, script, planversion.V2)
+		p := revise(t, nil, script)
 		if got := topicLoopWarnings(resultsOf(p.Graph)); len(got) != want {
 			t.Errorf("%s: got the warnings %v, want %d", options, got, want)
 		}

@@ -5,6 +5,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -32,7 +33,7 @@ func (s *Service) sharedGraph(ctx context.Context, p *catalog.Pipeline) (*jobgra
 	if g, ok := s.graphs.Get(p.Current.Graph); ok {
 		return g, nil
 	}
-	g, err := jobgraph.Decode(encoded)
+	g, err := migrate.DecodeGraph(encoded)
 	if err == nil && len(encoded) <= maxCachedGraphBytes {
 		s.graphs.Add(p.Current.Graph, g)
 	}

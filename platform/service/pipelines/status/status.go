@@ -8,13 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/legacy"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/completeness"
@@ -22,7 +23,6 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
-	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
 // whyBack returns the reason why a revision was rolled back.
@@ -45,7 +45,7 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetPipelineRequest) (*weirv
 	out := &weirv1.GetPipelineResponse{Status: s.status(ctx, p)}
 	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
 	defer cancel()
-	file, err := s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
+	file, err := s.StoredText(ctx, p.Current.Graph, p.Current.Spec)
 	g, failed := s.sharedGraph(ctx, p)
 	if err = errors.Join(err, failed); err != nil { // users look at the status especially during failures
 		out.Status.Warnings = append(out.Status.Warnings, "cannot read the pipeline file and job graph: "+firstLine(err)+"; run weir doctor to check the storage")
@@ -176,8 +176,8 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 		for _, w := range s.RetentionWarnings(s.Catalog(), u.Reads, time.Duration(p.Current.IntervalMs)*time.Millisecond) {
 			out.Warnings = append(out.Warnings, w.Message+"; "+w.Hint)
 		}
-		if u.KnownFaults != "" {
-			out.Warnings = append(out.Warnings, u.KnownFaults+"; "+legacy.UpgradeHint)
+		if u.Faults != nil {
+			out.Warnings = append(out.Warnings, u.Faults.Error())
 		}
 	}
 	if n := s.deadletters.LettersDropped(ctx, p); n > 0 {

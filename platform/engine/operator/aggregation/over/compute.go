@@ -237,9 +237,6 @@ func (w *window) write(p *place, i int, out *frame.ColumnBuilder) {
 		}
 		there := at >= 0 && at < len(w.all)
 		switch {
-		case there && p.otherwise >= 0 && !w.columns[p.otherwise].Type.Nullable && w.columns[p.column].Null(at):
-			// Plan version 1 declares such a result NOT NULL. Version 2 makes the default nullable instead.
-			out.AppendFrom(&w.columns[p.otherwise], i)
 		case there:
 			out.AppendFrom(&w.columns[p.column], at)
 		case p.otherwise >= 0:

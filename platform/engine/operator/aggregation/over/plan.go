@@ -64,7 +64,7 @@ type Config struct {
 	// Live emits results immediately, sorted by Order, and updates them as rows are inserted and retracted.
 	Live  bool  `json:"live,omitempty"`
 	TTLMs int64 `json:"ttl_ms,omitempty" lineage:"tuning"` // for live results
-	// Changes is set if the input is a changelog, whose current rows bound the state. Plan version 1 does not set it.
+	// Changes is set if the input is a changelog, whose current rows bound the state.
 	Changes bool `json:"changes,omitempty" lineage:"implied"`
 }
 

@@ -72,7 +72,10 @@ func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 	for i, name := range sideNames {
 		st := jobgraph.State{Name: name, Kind: "map", Form: "hosted", Codec: "sql join rows", Value: inputs[i].Schema.String()}
 		if c.Ordered {
-			st.Codec, st.Value = withTimes, (&schema.Schema{Fields: c.emitted(i, inputs[i].Schema)}).String()
+			st.Codec, st.Value = withTimes, ""
+			if stored, err := schema.New(c.emitted(i, inputs[i].Schema)...); err == nil { // the right input can consist of its key
+				st.Value = stored.String()
+			}
 		} else if c.appends() {
 			st.Codec = inOrder
 		}

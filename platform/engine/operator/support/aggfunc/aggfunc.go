@@ -21,10 +21,10 @@ import (
 // the call's index.
 const MaxCalls = 100
 
-// MaxValueBytes is the maximum size of a distinct value in GroupMaps in plan versions 1 and 2.
+// MaxValueBytes is the maximum size of a distinct value in GroupMaps if the job has narrow keys.
 const MaxValueBytes = 4000
 
-// maxWideBytes is the maximum size of any value in later versions. The rest of a state value is for a count and a length.
+// maxWideBytes is the maximum size of any value otherwise. The rest of a state value is for a count and a length.
 const maxWideBytes = state.MaxValueBytes - 16
 
 // maxUnkeyedBytes is the maximum size of a value that is not part of a key in GroupMaps.
@@ -43,13 +43,10 @@ type Call struct {
 	// Quick selects a representation of variable-width values that requires fewer reads and writes. It is for
 	// append-only input and groups that are never merged, and it never deletes distinct values.
 	Quick bool `json:"quick,omitempty" lineage:"tuning"`
-	// Precise makes a variance avoid cancellation, and a sum avoid intermediate overflow. Plan version 1 lacks it, because
-	// a retraction is recomputed and must equal the result that an earlier release has emitted.
+	// Precise gives a sum a wider accumulator, which avoids intermediate overflow.
 	Precise bool `json:"precise,omitempty"`
 	// Strict makes Set.Check reject a row that would overflow a sum, or that retracts an unknown value from MIN or MAX.
 	Strict bool `json:"strict,omitempty"`
-	// Corrected makes PERCENTILE sort NaN last, and ignore a neighbor that has no weight. Plan versions 1 and 2 lack it.
-	Corrected bool `json:"corrected,omitempty"`
 	// Added is set if the call was appended without a backfill. Stored accumulators can then end before its part.
 	Added bool `json:"added,omitempty" lineage:"code"`
 	// Module and Function identify the UDF if Fn names a function in a module, such as "fees.wasm#typical".
@@ -254,6 +251,14 @@ type usesMaps interface{ needsMap() bool }
 
 // Width returns the size of a group's accumulator.
 func (s *Set) Width() int { return s.width }
+
+// Part returns the bytes of an accumulator that belong to a call. They are empty if the call stores nothing there.
+func (s *Set) Part(acc []byte, call int) []byte {
+	if c := &s.calls[call]; !c.implied {
+		return acc[c.offset : c.offset+c.width()]
+	}
+	return nil
+}
 
 // Extended reports whether stored accumulators can be shorter than Width, because calls were added.
 func (s *Set) Extended() bool { return s.extended }

@@ -1,7 +1,6 @@
 package aggfunc
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -84,11 +83,7 @@ func (l *list) percentiles(all []string, out *frame.ColumnBuilder) error {
 		out.AppendNull()
 		return nil
 	}
-	compare := cmp.Compare[float64]
-	if l.corrected {
-		compare = sqlvalue.CompareFloats
-	}
-	slices.SortFunc(values, func(a, b weighed) int { return compare(a.value, b.value) })
+	slices.SortFunc(values, func(a, b weighed) int { return sqlvalue.CompareFloats(a.value, b.value) })
 	if out.Type().Kind != schema.List {
 		out.AppendFloat64(l.percentile(values, total, l.fractions[0]))
 		return nil
@@ -117,7 +112,7 @@ func (l *list) percentile(values []weighed, total int64, fraction float64) float
 		return values[len(values)-1].value
 	}
 	low := int64(place)
-	if l.corrected && float64(low) == place { // the next value can be NaN or infinite
+	if float64(low) == place { // the next value can be NaN or infinite
 		return at(low)
 	}
 	return at(low) + (at(min(low+1, total-1))-at(low))*(place-float64(low))

@@ -54,7 +54,7 @@ func functionOf(c *Call, id byte, at int, in *schema.Schema, changes bool) (func
 		}
 		return sumFloats{at, mean}, nil
 	case "VAR_POP", "VAR_SAMP", "STDDEV_POP", "STDDEV_SAMP":
-		return deviation{column: at, from: t, to: c.Type, sample: c.Fn[len(c.Fn)-1] == 'P' && c.Fn[len(c.Fn)-4:] == "SAMP", root: c.Fn[0] == 'S', precise: c.Precise}, nil
+		return deviation{column: at, from: t, to: c.Type, sample: c.Fn[len(c.Fn)-1] == 'P' && c.Fn[len(c.Fn)-4:] == "SAMP", root: c.Fn[0] == 'S'}, nil
 	case "MIN", "MAX":
 		if c.Quick && !changes && t.Kind.VarLen() {
 			return quickText{[]byte{id}, at, c.Fn == "MAX"}, nil
@@ -245,10 +245,10 @@ var errMerge = errors.New("the accumulators of this aggregate function cannot be
 
 // deviation is a variance or standard deviation. It stores the count, the sum and the sum of squares.
 type deviation struct {
-	column                int
-	from                  schema.Type
-	to                    sqltype.Type
-	sample, root, precise bool
+	column       int
+	from         schema.Type
+	to           sqltype.Type
+	sample, root bool
 }
 
 func (deviation) width() int { return 2*exactsum.Bytes + valuesBytes }
@@ -293,12 +293,12 @@ func (d deviation) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnBui
 	}
 	sum, squares := exactsum.Value(acc[valuesBytes:]), exactsum.Value(acc[valuesBytes+exactsum.Bytes:])
 	spread := math.FMA(-sum/n, sum, squares)
-	if d.precise && spread < squares*cancellation && !math.IsInf(squares, 0) {
+	if spread < squares*cancellation && !math.IsInf(squares, 0) {
 		spread = exactsum.Spread(acc[valuesBytes:], acc[valuesBytes+exactsum.Bytes:], load(acc))
 	}
 	v := max(spread/by, 0)
 	switch { // in Flink, every step for integers is an integer too
-	case d.from.Kind.Integer() && (!d.precise || sum*sum < 1<<53):
+	case d.from.Kind.Integer() && sum*sum < 1<<53:
 		v = math.Trunc((squares - math.Trunc(sum*sum/n)) / by)
 	case d.from.Kind.Integer():
 		v = math.Trunc(math.Ceil(spread) / by)

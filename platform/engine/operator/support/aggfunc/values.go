@@ -162,7 +162,6 @@ type list struct {
 	fn        string
 	separator string
 	fractions []float64
-	corrected bool
 	id        byte
 	column    int
 	changes   bool
@@ -172,7 +171,7 @@ type list struct {
 
 func newList(c *Call, id byte, at int, t schema.Type, changes bool) *list {
 	separator := c.Separator
-	return &list{value: newValue(t), fn: c.Fn, separator: separator, fractions: c.Fractions, corrected: c.Corrected, id: id, column: at, changes: changes}
+	return &list{value: newValue(t), fn: c.Fn, separator: separator, fractions: c.Fractions, id: id, column: at, changes: changes}
 }
 
 func (*list) needsMap() bool { return true }

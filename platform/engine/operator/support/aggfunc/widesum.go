@@ -15,7 +15,7 @@ const maxNarrowDigits = 20
 // RequiresPrecise reports whether a call can return a wrong result without Call.Precise.
 func RequiresPrecise(fn string, argument sqltype.Type) bool {
 	wide := argument.Kind == sqltype.Decimal && argument.Precision > maxNarrowDigits
-	return IsVariance(fn) || fn == "SUM" && wide || fn == "AVG" && (wide || argument.Kind == sqltype.BigInt)
+	return fn == "SUM" && wide || fn == "AVG" && (wide || argument.Kind == sqltype.BigInt)
 }
 
 // sumDecimals is the sum or mean of decimals. The result is NULL if it exceeds 38 digits.
