@@ -147,11 +147,11 @@ func TestPureCoresImportNoOneElse(t *testing.T) {
 
 // seconds are folders that need an engine for something that has nothing to do with its owner's work.
 var seconds = map[string][]string{
-	"github.com/aws/aws-sdk-go-v2": {"platform/record/connector/kinesis"},                         // the Kinesis client
-	"github.com/twmb/franz-go":     {"platform/record/connector/registry"},                        // its schema registry client
-	"github.com/evanw/esbuild":     {"platform/plan/sql/inline"},                                  // its JavaScript parser
-	"go.yaml.in/yaml/v3":           {"platform/plan/statefunfile", "platform/access/cli"},         // files with flags
-	"golang.org/x/oauth2":          {"platform/access/signin", "platform/record/connector/oauth"}, // sign-in, and client credentials
+	"github.com/aws/aws-sdk-go-v2": {"platform/record/connector/kinesis"},                                     // the Kinesis client
+	"github.com/twmb/franz-go":     {"platform/record/connector/registry"},                                    // its schema registry client
+	"github.com/evanw/esbuild":     {"platform/plan/sql/inline"},                                              // its JavaScript parser
+	"go.yaml.in/yaml/v3":           {"platform/plan/statefunfile", "platform/access/cli", "platform/migrate"}, // files with flags, and stored files
+	"golang.org/x/oauth2":          {"platform/access/signin", "platform/record/connector/oauth"},             // sign-in, and client credentials
 }
 
 func TestOneFolderOwnsEachEngine(t *testing.T) {
@@ -236,6 +236,7 @@ var (
 	externalNames    = regexp.MustCompile(`^(-cdc|(upsert-)?kafka|(postgres|mysql|mariadb)(-cdc)?|jdbc|sqlite|iceberg|kinesis|redis|elasticsearch|opensearch|rabbitmq|mqtt)$`)
 	// otherMeanings lists where those words do not select behavior by connector.
 	otherMeanings = []string{
+		"platform/migrate",                                                                                                    // describes what earlier releases have stored
 		"platform/plan/statefunfile",                                                                                          // translates StateFun's Kafka and Kinesis components
 		"platform/access/pgwire", "platform/plan/sql/dialect", "platform/access/cli/server.go", "platform/server/postgres.go", // the PostgreSQL port
 	}

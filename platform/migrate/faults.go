@@ -16,9 +16,15 @@ import (
 // FaultError is the reason why a job graph must not run.
 type FaultError struct{ Causes []string }
 
+// Summary is the message without the steps to take.
+func (e *FaultError) Summary() string {
+	return "an earlier release has planned this pipeline with wrong results: " + strings.Join(e.Causes, "; ")
+}
+
 func (e *FaultError) Error() string {
-	return "an earlier release has planned this pipeline with wrong results: " + strings.Join(e.Causes, "; ") + "; to recompute the results, save its script " +
-		"with weir pipeline status NAME --file > FILE.sql, and run weir pipeline apply FILE.sql --backfill; to correct only future results, add --allow-dropped-state instead"
+	return e.Summary() + "; if it has only views and its whole input, it is recomputed automatically; otherwise, save its script with " +
+		"weir pipeline status NAME --file > FILE.sql, and run weir pipeline apply FILE.sql --backfill; add --allow-dropped-state if the " +
+		"input has expired or a sink may keep wrong rows"
 }
 
 // Unwrap makes the job fail instead of restarting.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/store/state"
@@ -47,7 +48,8 @@ func DecodeGraph(b []byte) (*jobgraph.Graph, error) {
 	if len(b) > jobgraph.MaxGraphBytes || json.Unmarshal(b, &former) != nil || former.Version < 1 || !IsFormer(&former.Graph) {
 		return nil, err
 	}
-	if err := former.upgrade(); err != nil {
+	// An uploaded graph can have operators with the wrong number of inputs or arguments.
+	if err := panics.Catch(former.upgrade); err != nil {
 		return nil, fmt.Errorf("cannot migrate the job graph from format %d: %w", former.Version, err)
 	}
 	return &former.Graph, nil

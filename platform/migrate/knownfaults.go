@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"encoding/json"
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -29,7 +28,8 @@ import (
 )
 
 // knownFaults lists the wrong results of SQL operators that their graph reveals. Today's placer corrects others by itself, such
-// as the intermediate rows that sinks received. Add a row when you correct a result that stored state depends on.
+// as the intermediate rows that sinks received. A fault that is not Unretractable is dismissed if the recompiled plan
+// has the same results, so its test may be broad. Add a row when you correct a result that stored state depends on.
 var knownFaults = []struct {
 	fixedIn planVersion
 	affects func(operator) bool
@@ -38,6 +38,9 @@ var knownFaults = []struct {
 	{version3, retractsCorrectedCall, jobgraph.Fault{Cause: "a function has been corrected for NaN, signed zeros or large numbers, and would not retract its earlier results", Unretractable: true}},
 	{version2, retractsVariance, jobgraph.Fault{Cause: "variances are now more accurate, and would not retract their earlier results", Unretractable: true}},
 	{version2, substitutesNull, jobgraph.Fault{Cause: "LAG and LEAD also substitute their default for a NULL value", Unretractable: true}},
+	{version2, retracts(changedAfterVersion1), jobgraph.Fault{Cause: "a function that formats or parses text has been corrected, and would not retract its earlier results", Unretractable: true}},
+	{version2, func(o operator) bool { return o.hasCall(losesPrecision) }, jobgraph.Fault{Cause: "an implicit cast rounds or truncates a value, or drops fractional seconds"}},
+	{version2, ignoresSeparator, jobgraph.Fault{Cause: "LISTAGG with OVER ignores its separator"}},
 	{version3, hasReluctantStar, jobgraph.Fault{Cause: "the pattern quantifier * is reluctant, like *?"}},
 	{version3, alternatesZeros, jobgraph.Fault{Cause: "a floating-point group key can alternate between 0.0 and -0.0, which leaves outdated rows"}},
 	{version3, groupsByJSON, jobgraph.Fault{Cause: "an array, map or row is grouped by its JSON, which merges or splits some groups"}},
@@ -64,57 +67,39 @@ func (o operator) calls() []aggfunc.Call {
 	return nil
 }
 
-func retractsCorrectedCall(o operator) (found bool) {
+func retractsCorrectedCall(o operator) bool {
 	if slices.ContainsFunc(o.calls(), func(c aggfunc.Call) bool {
 		at := o.Input(0).Schema.Index(c.Column)
 		return c.Fn == "PERCENTILE" && at >= 0 && isFloat(o.Input(0).Schema.Fields[at])
 	}) {
 		return o.retractsByValue()
 	}
-	if !slices.ContainsFunc(o.Inputs, func(in native.Stream) bool { return in.Changelog }) {
-		return false
-	}
-	if c, ok := o.Config.(calc.Config); ok && !hasCorrectedCall(c.Where) && !o.retractsByValue() {
-		return false
-	}
-	config, _ := decodeJSON(o.Stored.Config) // upgradeFields has encoded it
-	walkObjects(config, func(object map[string]any) bool {
-		var n expr.Node
-		if b, err := json.Marshal(object); object["op"] == nil || err != nil || json.Unmarshal(b, &n) != nil {
-			return true
-		}
-		found = found || hasCorrectedCall(&n)
-		return false
-	})
-	return found
+	return retracts(isCorrected)(o)
 }
 
 var pathFilter = lazyregexp.New(`[\[,]\s*\?`)
 
-// hasCorrectedCall ignores the casts to DECIMAL and from BIGINT, which differ only for more than 38 and 15 digits.
-func hasCorrectedCall(root *expr.Node) (found bool) {
-	root.Walk(func(n *expr.Node) {
-		has := func(arg int, matches func(sqltype.Kind) bool) bool {
-			return arg < len(n.Args) && n.Args[arg].Type.Contains(matches)
-		}
-		switch n.Name {
-		case "GREATEST", "LEAST", "ARRAY_MAX", "ARRAY_MIN", "ARRAY_SORT": // NaN was the least value
-			found = found || has(0, sqltype.Kind.Approximate)
-		case "IS DISTINCT FROM", "IS NOT DISTINCT FROM": // a nested NaN was distinct from itself
-			found = found || has(0, sqltype.Kind.Nested) && has(0, sqltype.Kind.Approximate)
-		case "MAP", "MAP_UNION": // the order of the entries within a key counted
-			found = found || n.Type.Key != nil && n.Type.Key.Contains(sqltype.Kind.HasEntries)
-		case "ITEM":
-			found = found || has(1, sqltype.Kind.HasEntries)
-		case "JSON_VALUE", "JSON_QUERY", "JSON_EXISTS": // a filter compared large integers as DOUBLE
-			found = found || len(n.Args) > 1 && pathFilter.MatchString(n.Args[1].Value.Text)
-		case "ARRAY_SLICE": // an end before the array selected the first element
-			found = found || len(n.Args) == 3 && (n.Args[2].Op != expr.OpConstant || n.Args[2].Value.Int < -1)
-		default: // a cast dropped the sign of "-0.0"
-			found = found || n.IsCast() && has(0, sqltype.Kind.Text) && n.Type.Kind.Approximate()
-		}
-	})
-	return found
+// isCorrected ignores the casts to DECIMAL and from BIGINT, which differ only for more than 38 and 15 digits.
+func isCorrected(n *expr.Node) bool {
+	has := func(arg int, matches func(sqltype.Kind) bool) bool {
+		return arg < len(n.Args) && n.Args[arg].Type.Contains(matches)
+	}
+	switch n.Name {
+	case "GREATEST", "LEAST", "ARRAY_MAX", "ARRAY_MIN", "ARRAY_SORT": // NaN was the least value
+		return has(0, sqltype.Kind.Approximate)
+	case "IS DISTINCT FROM", "IS NOT DISTINCT FROM": // a nested NaN was distinct from itself
+		return has(0, sqltype.Kind.Nested) && has(0, sqltype.Kind.Approximate)
+	case "MAP", "MAP_UNION": // the order of the entries within a key counted
+		return n.Type.Key != nil && n.Type.Key.Contains(sqltype.Kind.HasEntries)
+	case "ITEM":
+		return has(1, sqltype.Kind.HasEntries)
+	case "JSON_VALUE", "JSON_QUERY", "JSON_EXISTS": // a filter compared large integers as DOUBLE
+		return len(n.Args) > 1 && pathFilter.MatchString(n.Args[1].Value.Text)
+	case "ARRAY_SLICE": // an end before the array selected the first element
+		return len(n.Args) == 3 && (n.Args[2].Op != expr.OpConstant || n.Args[2].Value.Int < -1)
+	default: // a cast dropped the sign of "-0.0"
+		return n.IsCast() && has(0, sqltype.Kind.Text) && n.Type.Kind.Approximate()
+	}
 }
 
 func retractsVariance(o operator) bool {

@@ -55,7 +55,7 @@ type edit struct {
 	text string
 }
 
-// rewriteScript keeps everything else, including comments and line numbers.
+// rewriteScript keeps everything else, including comments.
 func rewriteScript(script string) string {
 	body := strings.TrimPrefix(script, "\xef\xbb\xbf")
 	edits := slices.Concat(optionEdits(body), settingEdits(body))
@@ -105,6 +105,9 @@ func settingEdits(script string) (edits []edit) {
 			span := set.At()
 			if rest, ends := strings.CutPrefix(strings.TrimLeft(script[span.To:], " \t"), ";"); ends {
 				span.To = len(script) - len(rest)
+			}
+			if rest := strings.TrimLeft(script[span.To:], " \t\r"); strings.HasPrefix(rest, "\n") && (span.From == 0 || script[span.From-1] == '\n') {
+				span.To = len(script) - len(rest) + 1
 			}
 			edits = append(edits, edit{Span: span})
 		}

@@ -14,7 +14,7 @@ func init() { connectors.Include(heavy.Connectors) }
 func TestTextRewritesOnlyOptionsAndSettings(t *testing.T) {
 	const table = "CREATE TABLE t (a INT) WITH "
 	for stored, want := range map[string]string{
-		"SET 'pipeline.plan-version' = '2' ;\nSELECT 1":          "\nSELECT 1",
+		"SET 'pipeline.plan-version' = '2' ;\nSELECT 1":          "SELECT 1",
 		"-- SET 'pipeline.plan-version' = '2';\nSELECT 1":        "",
 		"SELECT 'after' = s, 'every' FROM t WHERE ('poll' = s)":  "",
 		"SELECT * FROM t /*+ OPTIONS('settle' = 'settle') */":    "SELECT * FROM t /*+ OPTIONS('min_file_age' = 'settle') */",

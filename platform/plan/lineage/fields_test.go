@@ -12,16 +12,16 @@ import (
 
 // releasedRoles lists the fields with each role, by their stored names. Operator IDs depend on them, so only add new fields.
 var releasedRoles = map[role]string{
-	tuning: "aggfunc.quick fileaggregate.per changelognormalize.forward_unchanged equijoin.awaits_idle equijoin.joins_table equijoin.stamps_rows equijoin.ttl_ms " +
+	tuning: "aggfunc.quick changelognormalize.forward_unchanged equijoin.awaits_idle equijoin.joins_table equijoin.stamps_rows equijoin.ttl_ms " +
 		"groupagg.per_row groupagg.ttl_ms lookupjoin.cache_ms lookupjoin.cache_rows lookupjoin.options lookupjoin.ttl_ms mirrorkeys.delete_dropped over.ttl_ms predict.options predict.reject_truncated rank.forwards_deletes rank.ttl_ms " +
 		"sink.options temporal.ttl_ms temporalfilter.outlasts_input tierank.ttl_ms udf.discard_failed udf.options udf.retention_ms udf.signals udf.workflows unnest.discard view.indexes view.ttl_ms",
 	implied: "over.changes",
 	code:    "aggfunc.added aggfunc.module predict.model_parameters predict.system_prompt udf.module",
-	column: "aggfunc.column aggfunc.filter fileaggregate.column assigner.time customwindow.time equijoin.closes equijoin.times groupagg.closes " +
+	column: "aggfunc.column aggfunc.filter assigner.time customwindow.time equijoin.closes equijoin.times groupagg.closes " +
 		"lookupjoin.key match.column match.time ordering.column over.closes over.column over.default over.time predict.column " +
 		"project.column rank.closes repeat.times rowkind.column rowkind.key sessionagg.time sink.key temporal.times windowagg.time",
 	collection: "unnest.column",
-	result: "aggfunc.as fileaggregate.as assigner.as externalsort.number lookupjoin.as match.name over.as predict.as project.as rank.number " +
+	result: "aggfunc.as assigner.as externalsort.number lookupjoin.as match.name over.as predict.as project.as rank.number " +
 		"rowkind.as sessionagg.as temporalfilter.as tierank.number unnest.as unnest.number windowagg.as",
 	rightKey:     "boundedtable.right_key equijoin.right_key hashjoin.right_key temporal.right_key",
 	keyPositions: "equijoin.nulls_match hashjoin.nulls_match",

@@ -177,8 +177,7 @@ func (s *site) equals(reference *site, round int) {
 				lags += got[row]
 			}
 		}
-		counted, _ := s.try("", "sql", "-o", "json", "-e", "SELECT COUNT(*) AS n FROM sums")
-		return different == nil && lags == 2*10*(round+1) && len(got) > 100, fmt.Sprintf("%d lags, %s, %.3000s", lags, counted, strings.Join(different, "\n"))
+		return different == nil && lags == 2*10*(round+1) && len(got) > 100, fmt.Sprintf("%d rows of lags; %.3000s", lags/2, strings.Join(different, "\n"))
 	})
 }
 
@@ -217,6 +216,8 @@ func finishMigrated(t *testing.T, s *site, place string) {
 		advance()
 	}
 	s.unchanged(&part{name: "file", file: migratedFile})
+	s.weir("-- A comment does not cost the state.\n"+migratedScripts("")["kept"], "pipeline", "apply", "-")
+	advance()
 
 	s.state("stopped", "failed")
 	s.answers("SELECT * FROM seen", `{"n":10}`)
@@ -228,7 +229,7 @@ func finishMigrated(t *testing.T, s *site, place string) {
 		}
 	}
 	s.weir(s.weir("", "pipeline", "status", "stopped", "--file"), "pipeline", "apply", "-", "--backfill")
-	s.answers("SELECT * FROM seen", `{"n":40}`)
+	s.answers("SELECT * FROM seen", `{"n":50}`)
 	if got := s.weir("", "sql", "-e", "SHOW CREATE TABLE stored"); !strings.Contains(got, "min_file_age") {
 		t.Errorf("the stored table is %s", got)
 	}
@@ -261,4 +262,31 @@ func TestRecordedPipelinesAreMigrated(t *testing.T) {
 			finishMigrated(t, s, place)
 		})
 	}
+}
+
+func TestABackfillInProgressCompletesAfterAnUpgrade(t *testing.T) {
+	t.Parallel()
+	script := func(aggregate string) string {
+		return sqlHeader("totals", 2) + topicTable("amounts", "k INT, v INT") + "CREATE MATERIALIZED VIEW totals AS SELECT k, " + aggregate + "(v) AS n FROM amounts GROUP BY k;"
+	}
+	s := newSite(t)
+	s.serve(previousRelease(t).binary, failpoint.EnvVar+"="+failpoint.BackfillPaused+":1:kill")
+	s.weir("", "topic", "create", "amounts", "--partitions", "2")
+	s.weir(script("MAX"), "pipeline", "apply", "-")
+	s.weir(lines(`{"k":1,"v":2}`, `{"k":1,"v":3}`), "topic", "publish", "amounts", "--file", "-")
+	s.answers("SELECT * FROM totals", `{"k":1,"n":3}`)
+	_, _ = s.try(script("SUM"), "pipeline", "apply", "-", "--backfill") // the server can be killed before it responds
+	select {
+	case <-s.process.Ended():
+	case <-within(t, patience).Done():
+		t.Fatal("the backfill does not reach its cutover")
+	}
+	s.serve(today(t))
+	s.weir(lines(`{"k":1,"v":4}`), "topic", "publish", "amounts", "--file", "-")
+	s.answers("SELECT * FROM totals", `{"k":1,"n":9}`)
+	s.await("the migration", func() (bool, string) {
+		out, err := s.try("", "pipeline", "revisions", "totals")
+		return strings.Contains(out, "upgrade"), fmt.Sprint(out, err)
+	})
+	s.unchanged(&part{name: "totals", file: script("SUM")})
 }

@@ -2,14 +2,14 @@ package pipelines
 
 import (
 	"fmt"
-	"strings"
 
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // ErrorHint returns the suggested fix for a job's failure.
 func ErrorHint(p *catalog.Pipeline, e *catalog.JobError) string {
-	base, class := p.Job.Base, classOf(e)
+	base, class := p.Job.Base, migrate.ErrorClass(e)
 	switch {
 	case p.Succeeds != nil && (class == catalog.ErrorDataLost || class == catalog.ErrorUser):
 		return fmt.Sprintf("cancel the backfill with weir pipeline stop %[1]s and weir pipeline delete %[1]s, fix the cause, and apply the file again; "+
@@ -43,27 +43,4 @@ func ErrorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 		return fmt.Sprintf("this is a bug in Weir; please report it with the output of weir pipeline logs %s", p.Name)
 	}
 	return fmt.Sprintf("the pipeline restarts automatically; see weir pipeline logs %s and weir doctor for details", p.Name)
-}
-
-// releasedMessages identify the subclasses of failures that the releases a1daa13 and de01b096 reported or stored as
-// plain user errors. The messages of this version can be reworded without changing this table.
-var releasedMessages = []struct {
-	text  string
-	class catalog.ErrorClass
-}{
-	{"data_lost in split ", catalog.ErrorDataLost},
-	{"cannot determine whether the transaction was published", catalog.ErrorInDoubt},
-	{"the committed output cannot be published, and retrying will not help", catalog.ErrorUnpublishable},
-	{"weir namespace limit ", catalog.ErrorLimit},
-}
-
-func classOf(e *catalog.JobError) catalog.ErrorClass {
-	if e.Class == catalog.ErrorUser {
-		for _, m := range releasedMessages {
-			if strings.Contains(e.Text, m.text) {
-				return m.class
-			}
-		}
-	}
-	return e.Class
 }

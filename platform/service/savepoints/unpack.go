@@ -35,7 +35,7 @@ func Unpack(ctx context.Context, blobs blob.Store, in io.Reader) (*Unpacked, err
 // Pack writes an archive of the current job graph and manifest.
 func (u *Unpacked) Pack(ctx context.Context, out io.Writer) (err error) {
 	c := *u.contents
-	c.manifest = u.Manifest
+	c.manifest, c.file = u.Manifest, migrate.TextOf(u.Graph, c.file) // the graph is encoded in today's format
 	if c.graph, err = jobgraph.Encode(u.Graph); err != nil {
 		return err
 	}

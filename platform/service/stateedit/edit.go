@@ -183,7 +183,7 @@ func (e *Edit) Apply(ctx context.Context) error {
 	if err := migrate.CheckConverted(e.operator, m); err != nil {
 		return err
 	}
-	g.EditedState, g.Version = true, jobgraph.FormatVersion
+	g.EditedState = true
 	var segments []snapshot.SegmentRef
 	for p := range partitionCount {
 		entries, err := e.rows.read(p, e.options.State)

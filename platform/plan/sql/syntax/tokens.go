@@ -48,3 +48,8 @@ func (s *Source) TypeAt(token int) (t Type, next int) {
 	}
 	return t, p.at
 }
+
+// SameTokens reports whether two scripts differ only in white space and comments.
+func SameTokens(a, b string) bool {
+	return slices.EqualFunc(lex(a, Flink), lex(b, Flink), func(x, y token) bool { return x.kind == y.kind && x.text == y.text })
+}

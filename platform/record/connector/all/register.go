@@ -14,7 +14,7 @@ func Register(custom ...connector.Connector) error {
 		if err := validateCustom(&c); err != nil {
 			return fmt.Errorf("cannot register connector %q: %w", c.Name, err)
 		}
-		connectors = append(connectors, withReleasedRoles(c))
+		connectors = append(connectors, withDefaultRoles(c))
 	}
 	return nil
 }
@@ -41,15 +41,15 @@ func validateCustom(c *connector.Connector) error {
 	return nil
 }
 
-// Before options had roles, they were recognized by name. These are the names that had an effect.
+// These are the roles of a custom connector's options that declare none.
 var (
-	releasedSinkRoles = map[connector.Role][]string{
+	defaultSinkRoles = map[connector.Role][]string{
 		connector.RoleLocation: ReleasedLocationOptions,
 		connector.RoleAddress:  {"url", "brokers", "catalog"},
 		connector.RoleKey:      {"key_prefix"},
 		connector.RoleEncoding: {"value_fields"},
 	}
-	releasedSourceRoles = map[connector.Role][]string{
+	defaultSourceRoles = map[connector.Role][]string{
 		connector.RoleLocation:  ReleasedLocationOptions,
 		connector.RoleSelection: {"start", "start_offsets", "start_millis", "topic_pattern", "isolation", "snapshot"},
 		connector.RoleEnd:       {"bounded"},
@@ -63,16 +63,15 @@ var (
 // ReleasedLocationOptions identified a table or a topic before options had roles. Stored digests depend on their order.
 var ReleasedLocationOptions = []string{"topic", "path", "database", "table", "index", "hash_prefix", "stream", "subject", "exchange"}
 
-// withReleasedRoles returns a copy of a custom connector in which the options without a role behave as they did before
-// there were roles.
-func withReleasedRoles(c connector.Connector) connector.Connector {
+// withDefaultRoles returns a copy of a custom connector in which the options without a role have that of their name.
+func withDefaultRoles(c connector.Connector) connector.Connector {
 	if c.Source != nil {
 		source := *c.Source
-		source.Spec, c.Source = withRoles(source.Spec, releasedSourceRoles), &source
+		source.Spec, c.Source = withRoles(source.Spec, defaultSourceRoles), &source
 	}
 	if c.Sink != nil {
 		sink := *c.Sink
-		sink.Spec, c.Sink = withRoles(sink.Spec, releasedSinkRoles), &sink
+		sink.Spec, c.Sink = withRoles(sink.Spec, defaultSinkRoles), &sink
 	}
 	if c.Lookup != nil {
 		lookup := *c.Lookup

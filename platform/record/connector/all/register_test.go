@@ -8,7 +8,7 @@ import (
 
 func TestCustomOptionsWithoutARoleKeepTheirBehavior(t *testing.T) {
 	spec := connector.Spec{Fields: []connector.Field{{Name: "table"}, {Name: "start"}, {Name: "url"}, {Name: "own"}, {Name: "path", Role: connector.RoleAccess}}}
-	c := withReleasedRoles(connector.Connector{Source: &connector.SourceKind{Spec: spec}, Sink: &connector.SinkKind{Spec: spec}})
+	c := withDefaultRoles(connector.Connector{Source: &connector.SourceKind{Spec: spec}, Sink: &connector.SinkKind{Spec: spec}})
 	for i, want := range [][2]connector.Role{
 		{connector.RoleLocation, connector.RoleLocation}, {connector.RoleSelection, connector.RoleTuning}, {connector.RoleTuning, connector.RoleAddress},
 		{connector.RoleTuning, connector.RoleTuning}, {connector.RoleAccess, connector.RoleAccess},

@@ -11,7 +11,7 @@ func TestAServerReceivesTheCursorInThePathAndTheQuery(t *testing.T) {
 		var got [2]string
 		mux := http.NewServeMux()
 		mux.HandleFunc("/since/{cursor}/rows", func(_ http.ResponseWriter, r *http.Request) {
-			got = [2]string{r.PathValue("cursor"), r.FormValue("cursor_field")}
+			got = [2]string{r.PathValue("cursor"), r.FormValue("after")}
 		})
 		mux.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, withCursor("/since/{after}/rows?after={after}", cursor), nil))
 		if got != [2]string{cursor, cursor} {

@@ -29,7 +29,7 @@ func TestFlinkOptionNames(t *testing.T) {
 	}
 	source, err := captureConfig(read(captureSpec, map[string]string{"hostname": "db", "port": "5433", "database-name": "shop", "schema-name": "sales", "table-name": "orders", "username": "u", "password": "p",
 		"slot.name": "weir", "decoding.plugin.name": "pgoutput", "scan.startup.mode": "latest", "key": "n"}), databasetest.Schema)
-	if err != nil || source.Server.Address() != "db:5433" || source.Table != "sales.orders" || source.Slot != "weir" || source.Publication != "weir_sales.orders" || source.Start != Latest || !source.Server.PlainToo {
+	if err != nil || source.Server.Address() != "db:5433" || source.Table != "sales.orders" || source.Slot != "weir" || source.Publication != "weir_sales.orders" || source.Start != Latest || source.Server.PlainToo {
 		t.Errorf("%+v, %v", source, err)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -159,7 +161,7 @@ func (s *Service) behind(ctx context.Context, p, old *catalog.Pipeline, ends map
 				if err != nil {
 					return "", fmt.Errorf("partition %s of topic %s: %w", partition, there.Topic, err)
 				}
-				if !covers {
+				if !covers && !s.hasReadAll(ctx, t, here) {
 					return fmt.Sprintf("partition %s of topic %s has not caught up", partition, there.Topic), nil
 				}
 			}
@@ -174,6 +176,15 @@ func (s *Service) behind(ctx context.Context, p, old *catalog.Pipeline, ends map
 		}
 	}
 	return "", nil
+}
+
+// hasReadAll reports whether a topic has no further records. An idle partition's position can advance past its last record, which
+// causes no checkpoint, so two readers that have read everything can differ indefinitely.
+func (s *Service) hasReadAll(ctx context.Context, t *catalog.Topic, here pipelines.Reading) bool {
+	return t != nil && !slices.ContainsFunc(topics.Convert(t).Shards(), func(shard jetstream.Topic) bool {
+		past, err := jetstream.Past(ctx, s.Options.Topics.Conn(), shard, here.Positions, math.MaxUint64)
+		return err != nil || !past // the next round tries again
+	})
 }
 
 // covers reports whether one reader of a partition has read everything that another has. The rebuilt beginning of a topic

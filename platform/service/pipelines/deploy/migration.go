@@ -7,6 +7,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -162,7 +163,7 @@ func (s *Service) migrate(ctx context.Context, p *catalog.Pipeline, backfills bo
 		return err
 	}
 	wasHeld := migrate.Admit(d.oldGraph, catalog.PreviousFormat) != nil && p.Job.State != catalog.JobFinished // which may have failed it
-	if _, err = s.commit(ctx, decided, &catalog.ApplyPipeline{Migrates: true, Restarts: wasHeld, Again: p.Current.Number}); err == nil {
+	if _, err = s.commit(ctx, decided, &catalog.ApplyPipeline{Migrates: true, Restarts: wasHeld}); err == nil {
 		s.Options.Log.Info("migrated a pipeline of an earlier release", "pipeline", catalog.Key(p.Namespace, p.Name), "route", d.migration.Route)
 	}
 	return err
@@ -176,7 +177,9 @@ func (s *Service) migrateByBackfill(ctx context.Context, d *definition) error {
 	}
 	decided, err := s.decide(ctx, c, &weirv1.ApplyPipelineRequest{Backfill: true})
 	if err == nil {
-		_, err = s.commit(ctx, decided, &catalog.ApplyPipeline{})
+		author := auth.From(ctx)
+		author.ID = migrationAuthor
+		_, err = s.commit(auth.With(ctx, author), decided, &catalog.ApplyPipeline{})
 	}
 	return err
 }
@@ -201,5 +204,5 @@ func (s *Service) migrateFirst(ctx context.Context, d *definition) error {
 // isMigrationOf reports whether a migration is the only change to a pipeline.
 func isMigrationOf(state *catalog.State, now, old *catalog.Pipeline) bool {
 	r, ok := state.PastRevision(now.UID, now.Current.Number)
-	return ok && r.By == migrationAuthor && r.Again == old.Current.Number
+	return ok && r.By == migrationAuthor && now.Current.Number == old.Current.Number+1
 }

@@ -180,15 +180,19 @@ func scaleTo(file *pipelinespec.Pipeline, graphIDs map[string]string, now *jobgr
 	for _, p := range partsOf(file) {
 		part(p.name, p.own, p.single)
 	}
-	for i := range file.Operators { // a recompiled plan can have operators that the graph lacks
-		if o := &file.Operators[i]; scale[o.Name.Value] == 0 && o.Parallelism == 0 && len(o.Inputs) > 0 && scale[o.Inputs[0].From.Value] > 0 {
-			scale[o.Name.Value] = scale[o.Inputs[0].From.Value]
-		}
-	}
 	if operator != "" && !slices.Contains(ids, operator) {
 		return nil, nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "unknown operator %q", operator), "the pipeline's operators are %s", strings.Join(ids, ", "))
 	}
 	return scale, kept, err
+}
+
+// inheritWidths gives the operators that a recompiled plan has added the parallelism of their first input.
+func inheritWidths(file *pipelinespec.Pipeline, scale planner.Scale) {
+	for i := range file.Operators {
+		if o := &file.Operators[i]; scale[o.Name.Value] == 0 && o.Parallelism == 0 && len(o.Inputs) > 0 && scale[o.Inputs[0].From.Value] > 0 {
+			scale[o.Name.Value] = scale[o.Inputs[0].From.Value]
+		}
+	}
 }
 
 // filePart is a source, operator or sink that can be rescaled.

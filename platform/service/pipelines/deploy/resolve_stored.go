@@ -2,13 +2,16 @@ package deploy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/migrate"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -21,12 +24,12 @@ import (
 // build might compile other operators for the same text, and those would start without state.
 func (s *Service) keptPlan(ctx context.Context, namespace string, text []byte, g *jobgraph.Graph, rev *catalog.Revision) (*pipelinespec.Pipeline, error) {
 	same := rev.Spec == jobgraph.DigestOf(text)
-	if !same && migrate.IsFormer(g) {
+	if !same && (migrate.IsFormer(g) || g.KeptOperators) { // compiling an equivalent text would lose the state
 		stored, err := s.StoredText(ctx, rev.Graph, rev.Spec)
 		if err != nil {
 			return nil, err
 		}
-		same = bytes.Equal(stored, text)
+		same = bytes.Equal(stored, text) || frontend.IsSQL(text) && syntax.SameTokens(string(stored), string(text))
 	}
 	if !same {
 		return nil, nil //nolint:nilnil // there is none
@@ -91,7 +94,7 @@ func unchanged(p *plan) error {
 func (c *comparison) firstChange() string {
 	for _, change := range c.states {
 		if k := change.GetKind(); k == weirv1.StateChange_KIND_DROPPED || k == weirv1.StateChange_KIND_INCOMPATIBLE || k == weirv1.StateChange_KIND_NEW {
-			return fmt.Sprintf("state %s of %s would not continue", change.GetState(), change.GetOperator())
+			return fmt.Sprintf("state %s of %s would not continue", change.GetState(), cmp.Or(change.GetLabel(), change.GetOperator()))
 		}
 	}
 	for _, o := range c.outcomes {

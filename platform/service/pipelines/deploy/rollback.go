@@ -118,6 +118,7 @@ func (s *Service) planAgain(ctx context.Context, d *definition, acceptsLoss bool
 		if options.scale, _, err = scaleTo(d.compiled, graphIDs, d.same, 0, ""); err != nil {
 			return nil, err
 		}
+		inheritWidths(d.compiled, options.scale)
 	}
 	return s.planAndCompare(ctx, d, options)
 }
