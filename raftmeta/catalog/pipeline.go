@@ -149,8 +149,8 @@ type ApplyPipeline struct {
 	ByLoad bool `json:"by_load,omitempty"`
 	// Migrates is set if the revision only replaces one of an earlier release. It is not rolled back if it fails, and it
 	// restarts a job that has ended only if Restarts is set.
-	Migrates bool `json:"migrates,omitempty"`
-	Restarts bool `json:"restarts,omitempty"`
+	Migrates bool `json:"migrates,omitempty" format:"48"`
+	Restarts bool `json:"restarts,omitempty" format:"48"`
 	// By is who applies it, and Again an earlier revision that it is once more.
 	By    string `json:"by,omitempty"   `
 	Again uint64 `json:"again,omitempty"`

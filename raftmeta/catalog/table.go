@@ -23,7 +23,7 @@ type Table struct {
 	// Kind is "function", "model" or "catalog" for those objects, each of which has its own names. It is empty otherwise.
 	Kind string `json:"kind,omitempty"`
 	// Format is the catalog's format when the statement was written, or 0 before firstTableFormat.
-	Format int `json:"format,omitempty"`
+	Format int `json:"format,omitempty" format:"48"`
 }
 
 const firstTableFormat = 48
