@@ -25,8 +25,8 @@ const (
 // errNoPlan reports a pipeline that has to keep its job graph until the user applies its file.
 var errNoPlan = errors.New("the pipeline cannot be planned without changing its results")
 
-// Migrate replaces the revisions and table definitions of earlier releases until ctx is canceled. They also arrive later,
-// with a restored backup or a completed backfill.
+// Migrate replaces the revisions and table definitions of earlier releases once all processes are upgraded. Revisions also
+// arrive later, with a restored backup or a completed backfill. It returns when ctx is canceled.
 func (s *Service) Migrate(ctx context.Context) {
 	tick := time.NewTicker(migrationInterval)
 	defer tick.Stop()
@@ -37,7 +37,8 @@ func (s *Service) Migrate(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if state := s.Catalog(); s.Options.Node.Leads() && (state.Revision != m.scanned || m.unfinished) {
+		state := s.Catalog()
+		if s.Options.Node.Leads() && state.Settings.Level >= catalog.Format && (state.Revision != m.scanned || m.unfinished) {
 			m.scanned, m.unfinished = state.Revision, false
 			m.scanTables(ctx, state)
 			m.scanPipelines(ctx, state)
@@ -80,9 +81,6 @@ func (s *Service) migrateTable(ctx context.Context, t *catalog.Table) error {
 	if statement == t.Statement {
 		return nil
 	}
-	if err := s.Options.Node.RequireFormat(ctx); err != nil {
-		return err
-	}
 	change := catalog.TableChange{Name: t.Name, View: t.View, Kind: t.Kind, Statement: statement, Was: t.Changed}
 	_, err := s.Options.Node.Propose(ctx, &catalog.DefineTables{At: s.Now(), Namespace: t.Namespace, Tables: []catalog.TableChange{change}})
 	return err
@@ -115,7 +113,7 @@ func (m *migration) attempt(ctx context.Context, uid string) time.Time {
 	case err != nil:
 	case !uses.Former:
 		return time.Time{}
-	case !isSettled(state, p, uses) || m.Options.Node.RequireFormat(ctx) != nil:
+	case !isSettled(state, p, uses):
 		return time.Now()
 	default:
 		err = m.migrate(ctx, p, true)
