@@ -55,14 +55,9 @@ var knownFaults = []struct {
 }
 
 func (o operator) calls() []aggfunc.Call {
-	switch c := o.Config.(type) {
-	case aggfunc.Caller:
+	if c, ok := o.Config.(aggfunc.Caller); ok {
 		calls, _ := c.Aggregates()
 		return calls
-	case over.Config:
-		return c.Calls
-	case windowagg.Config:
-		return c.Calls
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func Choose(p Pipeline) (Choice, error) {
 	plan, err := Operators(p.Graph, settings, p.ModuleName)
 	if err != nil {
 		c.Reason = err
-		return c, nil
+		return c, nil //nolint:nilerr // the graph runs as it is
 	}
 	switch err := p.Continues(plan); {
 	case err == nil:

@@ -92,7 +92,7 @@ func rescales(p deploy.Preview, choice migrate.Choice) error {
 	}
 	wide := *choice.Plan
 	wide.Parallelism = 3
-	if g, err = p.Place(&wide, nil); err != nil {
+	if _, err = p.Place(&wide, nil); err != nil {
 		return fmt.Errorf("with three tasks: %w", err)
 	}
 	return nil

@@ -178,22 +178,6 @@ func (b *Binder) foreign(n *expr.Node, l, r *Relation) (found bool) {
 	return found
 }
 
-// windowsOf reports whether rows match only within one window.
-func windowsOf(l, r *Relation, keys [2][]*expr.Node) bool {
-	if l.Window == nil || r.Window == nil {
-		return false
-	}
-	pair := func(a, c string) bool {
-		for i := range keys[0] {
-			if keys[0][i].Op == expr.OpColumn && keys[1][i].Op == expr.OpColumn && keys[0][i].Name == a && keys[1][i].Name == c {
-				return true
-			}
-		}
-		return false
-	}
-	return pair(l.Window.Start, r.Window.Start) && pair(l.Window.End, r.Window.End)
-}
-
 // Equality returns the operands of a condition that equates a value of l with a value of r, cast to types
 // whose keys are comparable. It returns nil for any other condition.
 func Equality(n *expr.Node, l, r *Relation, zone string) (left, right *expr.Node, nullsMatch bool) {

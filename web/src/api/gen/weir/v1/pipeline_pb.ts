@@ -395,7 +395,7 @@ export type ApplyPipelineRequest = Message<"weir.v1.ApplyPipelineRequest"> & {
   canary: number;
 
   /**
-   * Move a SQL pipeline to the latest plan version.
+   * Compile the file again even if it is unchanged.
    *
    * @generated from field: bool replan = 10;
    */
