@@ -45,9 +45,9 @@ tasks:
     desc: Test compatibility with all released versions, which are built and cached in bin
     deps: [python, typescript]
     cmds:
-      - go test ./platform/proof/compat -count 1 -timeout 60m {{.CLI_ARGS}} -args -all-releases
+      - go test ./platform/proof/compat -count 1 -timeout 60m {{.CLI_ARGS}} -args -all-releases -routes
       - for commit in $(tail -n +2 .ci/released); do sh .ci/released-sdks.sh "$commit"; done
-      - go test ./sdk/conformance -count 1 -timeout 60m -run Released -args -all-releases
+      - go test ./sdk/conformance -count 1 -timeout 60m -run Released -args -all-releases -routes
 
   test:fraud:
     desc: 'Run the fraud example while its processes are killed, and check its alerts: task test:fraud PAYMENTS=100000'

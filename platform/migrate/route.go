@@ -29,7 +29,7 @@ const (
 type Pipeline struct {
 	Graph *jobgraph.Graph
 	Text  []byte // the result of Text
-	// Compiled is the result of today's compiler, or nil if that rejects the text.
+	// Compiled is the result of today's compiler, which can be partial or nil if that rejects the text.
 	Compiled   *pipelinespec.Pipeline
 	ModuleName func(digest string) string
 	// Continues places a plan after Graph. It returns a *ChangeError unless that keeps all state and results.

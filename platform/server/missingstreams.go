@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -36,7 +37,11 @@ func (s *process) requireStreams(ctx context.Context) error {
 	if err := s.node.Ready(ctx); err != nil {
 		return fmt.Errorf("failed while waiting for a leader: %w", err)
 	}
+	_, natsErr := os.Stat(filepath.Join(o.DataDir, "nats"))
 	for t := range s.node.View().Topics("") {
+		if topics.Convert(t).Late && natsErr == nil { // its stream is created with its first record, and so is the directory
+			continue
+		}
 		return fmt.Errorf("the directory %s is missing, but the catalog contains topics, such as %s; restore the directory nats from a copy, or specify --nats "+
 			"if the topics are on an external server; to continue with empty topics, run weir store repair --data-dir %s --yes", dir, catalog.Key(t.Namespace, t.Name), o.DataDir)
 	}

@@ -71,7 +71,7 @@ func TestAPipelineWhoseFileIsNowRejectedCanBeOperated(t *testing.T) {
 		s.unchanged(&part{name: name, file: file})
 		s.weir("", "pipeline", "rescale", name, "--parallelism", "2")
 		s.weir("", "pipeline", "rollback", name, "1")
-		if _, err := s.try(file+"\n\n", "pipeline", "apply", "-"); err == nil {
+		if _, err := s.try(strings.Replace(file, "200 ms", "300 ms", 1)+"\n\n", "pipeline", "apply", "-"); err == nil {
 			t.Errorf("%s: the invalid file is accepted after an edit", name)
 		}
 	}

@@ -267,11 +267,13 @@ func TestRecordedPipelinesAreMigrated(t *testing.T) {
 func TestABackfillInProgressCompletesAfterAnUpgrade(t *testing.T) {
 	t.Parallel()
 	script := func(aggregate string) string {
-		return sqlHeader("totals", 2) + topicTable("amounts", "k INT, v INT") + "CREATE MATERIALIZED VIEW totals AS SELECT k, " + aggregate + "(v) AS n FROM amounts GROUP BY k;"
+		return sqlHeader("totals", 2) + topicTable("amounts", "k INT, v INT") + "CREATE MATERIALIZED VIEW totals AS SELECT k, " + aggregate + "(v) AS n FROM amounts GROUP BY k;" +
+			topicTable("latest", "k INT, n INT, PRIMARY KEY (k) NOT ENFORCED") + "INSERT INTO latest SELECT k, " + aggregate + "(v) FROM amounts GROUP BY k;"
 	}
 	s := newSite(t)
 	s.serve(previousRelease(t).binary, failpoint.EnvVar+"="+failpoint.BackfillPaused+":1:kill")
 	s.weir("", "topic", "create", "amounts", "--partitions", "2")
+	s.weir("", "topic", "create", "latest", "--partitions", "1")
 	s.weir(script("MAX"), "pipeline", "apply", "-")
 	s.weir(lines(`{"k":1,"v":2}`, `{"k":1,"v":3}`), "topic", "publish", "amounts", "--file", "-")
 	s.answers("SELECT * FROM totals", `{"k":1,"n":3}`)
@@ -284,6 +286,7 @@ func TestABackfillInProgressCompletesAfterAnUpgrade(t *testing.T) {
 	s.serve(today(t))
 	s.weir(lines(`{"k":1,"v":4}`), "topic", "publish", "amounts", "--file", "-")
 	s.answers("SELECT * FROM totals", `{"k":1,"n":9}`)
+	s.answers(topicTable("latest", "k INT, n INT, PRIMARY KEY (k) NOT ENFORCED")+"SELECT * FROM latest", `{"k":1,"n":9}`)
 	s.await("the migration", func() (bool, string) {
 		out, err := s.try("", "pipeline", "revisions", "totals")
 		return strings.Contains(out, "upgrade"), fmt.Sprint(out, err)

@@ -69,10 +69,7 @@ func (w archivedWorld) choose(graph, text []byte) (migrate.Choice, error) {
 		return migrate.Choice{Route: "none"}, err
 	}
 	text = migrate.Text(text)
-	compiled, problems := frontend.Parse(text, nil)
-	if len(problems) > 0 {
-		compiled = nil
-	}
+	compiled, _ := frontend.Parse(text, nil) // a partial result counts if it continues the graph
 	return deploy.Preview{World: w, Namespace: w.pipeline.Namespace, Graph: g, ModuleName: w.moduleName}.Choose(text, compiled)
 }
 

@@ -80,7 +80,7 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waits
 	if err != nil {
 		return "", err
 	}
-	same := next.Digest == p.Current.Graph
+	same := next.equals(staging)
 	overshot := state == connector.PastHold && pipelines.AnyOperator(final, isOutput) // views may get ahead
 	patience := lastRound + 2*time.Duration(p.Current.IntervalMs)*time.Millisecond
 	switch {

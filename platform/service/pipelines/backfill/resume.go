@@ -70,5 +70,5 @@ func (s *Service) caughtUp(ctx context.Context, p, old *catalog.Pipeline) bool {
 		return false
 	}
 	next, err := holdAt(staging, theirs)
-	return err == nil && next.Digest == p.Current.Graph
+	return err == nil && next.equals(staging)
 }

@@ -123,6 +123,12 @@ func stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (*Stagin
 	return holdAt(staging, progress)
 }
 
+// equals reports whether a staging graph is that of a running backfill, which an earlier release may have encoded differently.
+func (s *StagingGraph) equals(running *jobgraph.Graph) bool {
+	digest, err := running.Digest()
+	return err == nil && digest == s.Digest
+}
+
 func clone(g *jobgraph.Graph) (*jobgraph.Graph, error) {
 	b, err := jobgraph.Encode(g)
 	if err != nil {

@@ -47,9 +47,7 @@ func (s *Service) planOf(ctx context.Context, namespace string, text []byte, g *
 		}
 	}
 	compiled, err := s.compile(ctx, namespace, text)
-	if errors.As(err, new(*pipelines.ProblemsError)) {
-		compiled = nil
-	} else if err != nil {
+	if err != nil && !errors.As(err, new(*pipelines.ProblemsError)) { // a partial result counts if it continues the graph
 		return migrate.Choice{}, err
 	}
 	ran := &definition{baseline: baseline{oldGraph: g}, namespace: namespace, text: text, spec: rev.Spec, same: g, retained: rev}
