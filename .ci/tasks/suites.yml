@@ -47,7 +47,7 @@ tasks:
     cmds:
       - go test ./platform/proof/compat -count 1 -timeout 60m {{.CLI_ARGS}} -args -all-releases -routes
       - for commit in $(tail -n +2 .ci/released); do sh .ci/released-sdks.sh "$commit"; done
-      - go test ./sdk/conformance -count 1 -timeout 60m -run Released -args -all-releases -routes
+      - go test ./sdk/conformance -count 1 -timeout 60m -run Released -args -all-releases
 
   test:fraud:
     desc: 'Run the fraud example while its processes are killed, and check its alerts: task test:fraud PAYMENTS=100000'
