@@ -50,7 +50,7 @@ class Server:
 
     def start(self) -> None:
         command: list[str | Path] = [WEIR, "server", "--data-dir", self.directory / "data", "--listen", self.address]
-        self.process = subprocess.Popen([*command, "--log-max-bytes", "1GiB", "--auth", self.auth], stdout=subprocess.DEVNULL)
+        self.process = subprocess.Popen([*command, "--nats-max-bytes", "1GiB", "--auth", self.auth], stdout=subprocess.DEVNULL)
         while True:
             assert self.process.poll() is None
             try:

@@ -21,7 +21,7 @@ suite("client", { skip, timeout: 600_000 }, () => {
   const run = (...args: string[]) => execFileSync(weir, [...args, "-q"], { env: { ...process.env, WEIR_SERVER: `http://${address}` } })
 
   async function start() {
-    const flags = ["--data-dir", join(directory, "data"), "--listen", address, "--log-max-bytes", "1GiB"]
+    const flags = ["--data-dir", join(directory, "data"), "--listen", address, "--nats-max-bytes", "1GiB"]
     server = spawn(weir, ["server", ...flags], { stdio: "ignore" })
     while (!(await client.views().catch(() => false))) {
       assert.equal(server.exitCode, null)
