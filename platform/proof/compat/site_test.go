@@ -74,7 +74,7 @@ func (s *site) serve(binary string, env ...string) {
 		s.token = strings.TrimSpace(string(text))
 	}
 	s.client = e2e.NewClientWith(s.URL(), s.token)
-	if s.nc == nil {
+	if s.nc == nil && len(env) == 0 { // a failpoint can have killed the server already
 		if s.nc, err = e2e.DialNATS("nats://" + s.token + "@" + s.NATSListen); err != nil {
 			s.t.Fatal(err)
 		}
