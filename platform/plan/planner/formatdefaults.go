@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// setDefaults enables the flags that the connector declares as automatic, and those that SQL
+// setDefaults enables the flags that the connector declares as automatic, and the flags that SQL
 // requests with a null value. A source or sink that has run without a flag continues without it, because
 // its stored rows would otherwise differ from their retractions. See ADR 158.
 func (p *placer) setDefaults(n *node, c lineage.Connector, rows *schema.Schema) {

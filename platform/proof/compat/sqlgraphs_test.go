@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-var listRoutes = flag.Bool("routes", false, "migrate all recorded job graphs, and list those that are not recompiled")
+var listRoutes = flag.Bool("routes", false, "migrate all recorded job graphs, and list each graph that is not recompiled")
 
 // graphStride selects the share of the SQL graphs that a short run migrates. It is coprime to the number of variants.
 const graphStride = 11

@@ -17,7 +17,7 @@ import (
 
 var expressions = flag.String("expressions", "testdata/expressions.tsv", "expressions with their types and values")
 
-// lossless matches the expressions whose fractional seconds or characters Flink cuts off, and one that it declares NOT NULL
+// lossless matches the expressions whose fractional seconds or characters Flink cuts off, and a call that it declares NOT NULL
 // although an empty array makes it NULL. The tests of package sqlfile cover them.
 var lossless = regexp.MustCompile(`AS TIME\(3\)\)$|TIME '[0-9:]+\.|^ARRAY_\w+\(ARRAY\['a'\], 'bcd'\)|^ELEMENT\(ARRAY\[1, 2]`)
 

@@ -96,7 +96,7 @@ func (c *comparison) firstChange() string {
 		}
 	}
 	for _, o := range c.outcomes {
-		if o.fate != continued || o.cause != "" || o.maintained != o.previous.maintained || o.rekeys(o.previous) || o.reencodes(o.previous) {
+		if o.fate != continued || o.cause != "" || o.maintained != o.previous.maintained {
 			return o.name + " would receive other rows"
 		}
 	}

@@ -23,12 +23,12 @@ func TestPipelinesSleepByDefaultUnlessSleepWasDisabledBefore(t *testing.T) {
 		want time.Duration
 	}{
 		{"a new one", silent, nil, false, 10 * time.Second},
-		{"one that asks for it", 3 * time.Second, nil, false, 3 * time.Second},
-		{"one that never sleeps", never, nil, false, 0},
+		{"a requested delay", 3 * time.Second, nil, false, 3 * time.Second},
+		{"sleep disabled", never, nil, false, 0},
 		{"a stored one, applied again", silent, stored(0), true, 0},
-		{"a stored one that sleeps, applied again", silent, stored(10_000), true, 10 * time.Second},
+		{"a sleeping pipeline, applied again", silent, stored(10_000), true, 10 * time.Second},
 		{"a stored one with another file", silent, stored(0), false, 10 * time.Second},
-		{"a stored one that slept and shall not", never, stored(10_000), false, 0},
+		{"sleep disabled by an edit", never, stored(10_000), false, 0},
 	} {
 		p := &definition{compiled: &pipelinespec.Pipeline{SleepAfter: c.says}, baseline: baseline{old: c.old}}
 		if c.same {

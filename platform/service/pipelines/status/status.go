@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/completeness"
@@ -45,13 +46,13 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetPipelineRequest) (*weirv
 	out := &weirv1.GetPipelineResponse{Status: s.status(ctx, p)}
 	ctx, cancel := context.WithTimeout(ctx, pipelines.DetailTimeout)
 	defer cancel()
-	file, err := s.StoredText(ctx, p.Current.Graph, p.Current.Spec)
+	file, err := s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
 	g, failed := s.sharedGraph(ctx, p)
 	if err = errors.Join(err, failed); err != nil { // users look at the status especially during failures
 		out.Status.Warnings = append(out.Status.Warnings, "cannot read the pipeline file and job graph: "+firstLine(err)+"; run weir doctor to check the storage")
 		return out, nil
 	}
-	out.File, out.Graph = string(file), pipelines.Operators(g)
+	out.File, out.Graph = string(migrate.TextOf(g, file)), pipelines.Operators(g)
 	return out, nil
 }
 
