@@ -67,13 +67,16 @@ func (m *migration) scanTables(ctx context.Context, state *catalog.State) {
 			if t.Changed <= m.tables {
 				continue
 			}
-			if err := m.migrateTable(ctx, t); err != nil {
+			if err := m.migrateTable(ctx, t); errors.Is(err, catalog.ErrTooLarge) { // a retry would fail too
+				m.Options.Log.Warn("cannot migrate a table of an earlier release", "table", catalog.Key(t.Namespace, t.Name), "error", err)
+			} else if err != nil {
 				m.unfinished = true
-				return
 			}
 		}
 	}
-	m.tables = state.Revision
+	if !m.unfinished {
+		m.tables = state.Revision
+	}
 }
 
 func (s *Service) migrateTable(ctx context.Context, t *catalog.Table) error {
