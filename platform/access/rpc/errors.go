@@ -76,7 +76,6 @@ var codes = []struct {
 	{catalog.ErrLimit, connect.CodeResourceExhausted},
 	{catalog.ErrInvalid, connect.CodeInvalidArgument},
 	{jetstream.ErrTopicExists, connect.CodeAlreadyExists},
-	{jetstream.ErrRestarting, connect.CodeUnavailable},
 	{jetstream.ErrFull, connect.CodeResourceExhausted},
 	{jetstream.ErrNoTopic, connect.CodeFailedPrecondition},
 	{jetstream.ErrUnfit, connect.CodeFailedPrecondition},
@@ -89,6 +88,7 @@ var codes = []struct {
 	{nats.ErrTimeout, connect.CodeUnavailable},
 	{nats.ErrNoResponders, connect.CodeUnavailable},
 	{nats.ErrConnectionClosed, connect.CodeUnavailable},
+	{nats.ErrReconnectBufExceeded, connect.CodeUnavailable},
 	{nats.ErrDisconnected, connect.CodeUnavailable},
 }
 

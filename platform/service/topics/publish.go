@@ -252,9 +252,6 @@ func (s *Service) sendAndFlush(ctx context.Context, t *catalog.Topic, send func(
 		err = s.Acknowledge(ctx)
 	}
 	s.noteWrite(t, err)
-	if gone := jetstream.Gone(ctx, s.options.Conn, err); errors.Is(gone, jetstream.ErrRestarting) {
-		return "", fmt.Errorf("cannot publish to topic %s: %w", t.Name, gone)
-	}
 	if err != nil && s.options.Trouble != nil {
 		if why := s.options.Trouble(); why != "" {
 			return "", fmt.Errorf("%s (%w)", why, err)

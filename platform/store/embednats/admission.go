@@ -62,7 +62,7 @@ func (m memberStatus) serverName() string { return m.Name }
 func (s *Server) raftGroups() map[string]server.RaftzGroup {
 	groups := map[string]server.RaftzGroup{}
 	for _, account := range []string{server.DEFAULT_SYSTEM_ACCOUNT, server.DEFAULT_GLOBAL_ACCOUNT} {
-		if status := s.server.Raftz(&server.RaftzOptions{AccountFilter: account}); status != nil {
+		if status := s.launcher.get().Raftz(&server.RaftzOptions{AccountFilter: account}); status != nil {
 			for name, group := range (*status)[account] {
 				groups[name] = group
 			}
@@ -72,10 +72,7 @@ func (s *Server) raftGroups() map[string]server.RaftzGroup {
 }
 
 func (s *Server) memberStatus(c *Cluster) memberStatus {
-	status := memberStatus{Name: s.server.Name()}
-	if waiting := s.guard.waiting.Load(); waiting != nil {
-		return *waiting
-	}
+	status := memberStatus{Name: s.launcher.get().Name()}
 	complete := s.hasMetadata() // checked first, because the metadata creates the other groups
 	groups := s.raftGroups()
 	if meta, ok := groups[metaGroup]; ok && meta.PIndex == 0 {
@@ -190,7 +187,7 @@ func awaitAdmission(ctx context.Context, o Options, former bool) error {
 func (s *Server) AwaitAdmission(ctx context.Context) error {
 	targets := admission{}
 	return awaitPeers(ctx, s.guard.log, "this server has no usable catalog, and waits for both other servers before it copies the catalog", func() error {
-		return targets.poll(s.disk, s.server.Name())
+		return targets.poll(s.disk, s.launcher.get().Name())
 	})
 }
 
@@ -200,22 +197,18 @@ func observe(ctx context.Context, o Options, status memberStatus, use func(*nats
 		ServerName: o.Name, JetStream: true, MaxPayload: MaxPayloadBytes, DontListen: true, NoSigs: true, AuthTimeout: handshakeTimeout.Seconds(),
 	}
 	o.Cluster.configure(opts)
-	s, err := server.NewServer(opts)
-	if err != nil {
+	observer := &launcher{log: newLogger(o.Log), create: func() (*server.Server, error) {
+		s, err := server.NewServer(opts)
+		// The server now announces JetStream, but does not start it. If it announced none, servers without a leader would permanently
+		// reduce their cluster size to two.
+		opts.JetStream = false
+		return s, err
+	}}
+	defer observer.stop()
+	if err := observer.start(ctx, false); err != nil {
 		return err
 	}
-	// The server now announces JetStream, but does not start it. If it announced none, servers without a leader would permanently
-	// reduce their cluster size to two.
-	opts.JetStream = false
-	log := newLogger(o.Log)
-	s.SetLoggerV2(log, false, false, false)
-	s.Start()
-	observer := &Server{server: s}
-	defer observer.Close()
-	if err := awaitReady(ctx, s, log, false); err != nil {
-		return err
-	}
-	nc, err := observer.Connect("admission")
+	nc, err := connectInProcess(priorityDialer{observer}, "admission")
 	if err != nil {
 		return err
 	}

@@ -59,8 +59,9 @@ type sizedStream struct {
 }
 
 // adaptBlockSizes runs until ctx ends. An error means that this NATS version is not supported.
-func adaptBlockSizes(ctx context.Context, account *server.Account) error {
-	for sizer := newBlockSizer(account); ; {
+func adaptBlockSizes(ctx context.Context, l *launcher) error {
+	for sizer := newBlockSizer(nil); ; {
+		sizer.account = l.get().GlobalAccount()
 		if err := sizer.step(); err != nil || !backoff.Sleep(ctx, resizeInterval) {
 			return err
 		}

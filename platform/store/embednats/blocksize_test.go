@@ -69,16 +69,12 @@ type sizerRig struct {
 
 func newSizerRig(t *testing.T, streams ...jetstream.StreamConfig) *sizerRig {
 	r := &sizerRig{t: t, dir: t.TempDir(), sizes: map[string][]int{}}
-	s, err := server.NewServer(serverOptions(Options{DataDir: r.dir}))
-	if err != nil {
+	l := &launcher{log: newLogger(nil), admitted: true, create: func() (*server.Server, error) { return server.NewServer(serverOptions(Options{DataDir: r.dir})) }}
+	if err := l.start(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
-	s.Start()
-	r.Server, r.sizer = &Server{server: s}, newBlockSizer(s.GlobalAccount())
+	r.Server, r.sizer = &Server{launcher: l}, newBlockSizer(l.get().GlobalAccount())
 	t.Cleanup(r.Close)
-	if err := awaitReady(t.Context(), s, newLogger(nil), true); err != nil {
-		t.Fatal(err)
-	}
 	r.js, _ = jetstream.New(connect(t, r.Server))
 	for _, config := range streams {
 		if _, err := r.js.CreateStream(t.Context(), config); err != nil {

@@ -46,10 +46,10 @@ func inProcess(c server.ClientAuthentication) bool {
 
 // tokenAuth admits network clients by token, and tracks them so that their grants can change.
 type tokenAuth struct {
-	server *server.Server
-	port   *clientPort
+	port *clientPort
 
 	mu        sync.Mutex
+	server    *server.Server
 	authorize Authorizer
 	clients   map[uint64]*tokenClient
 	pruneAt   int
@@ -59,6 +59,14 @@ type tokenClient struct {
 	conn  server.ClientAuthentication
 	token string
 	grant *Grant
+}
+
+// attach replaces the server, and forgets its clients.
+func (a *tokenAuth) attach(s *server.Server) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.server = s
+	clear(a.clients)
 }
 
 // Check implements server.Authentication.

@@ -70,11 +70,11 @@ func (c *Cluster) configure(opts *server.Options) {
 }
 
 // Peers returns the number of other servers that are connected.
-func (s *Server) Peers() int { return s.server.NumRemotes() }
+func (s *Server) Peers() int { return s.launcher.get().NumRemotes() }
 
 // hasMetadata reports whether JetStream has a leader, and this server has applied its stream definitions.
 func (s *Server) hasMetadata() bool {
-	return s.server.JetStreamIsCurrent() && s.server.Healthz(&server.HealthzOptions{JSMetaOnly: true}).Error == ""
+	return s.launcher.get().JetStreamIsCurrent() && s.launcher.get().Healthz(&server.HealthzOptions{JSMetaOnly: true}).Error == ""
 }
 
 // awaitElection waits for JetStream, but does not fail without it, so that the API remains available for a diagnosis.

@@ -110,7 +110,7 @@ func (r *clusterRig) requireReplicas() {
 		for _, s := range r.servers {
 			for _, name := range replicatedStreams {
 				if got := s.storeReport().Streams[name]; got.First != 1 || got.Last != replicatedMessages || got.Deleted > 0 || got.CatchingUp {
-					return fmt.Errorf("stream %s on %s: %+v", name, s.server.Name(), got)
+					return fmt.Errorf("stream %s on %s: %+v", name, s.launcher.get().Name(), got)
 				}
 			}
 		}

@@ -29,7 +29,7 @@ func (s *Server) Defects(ctx context.Context, full bool) (defects []Defect, copi
 	reports, silent := []storeReport{s.storeReport()}, error(nil)
 	if s.guard.options.Cluster != nil {
 		var others []storeReport
-		others, silent = gather[storeReport](s.disk, reportSubject, s.server.Name())
+		others, silent = gather[storeReport](s.disk, reportSubject, s.launcher.get().Name())
 		reports = append(reports, others...)
 	}
 	for i, report := range reports {
@@ -65,7 +65,7 @@ func (g *storeGuard) unopenedConsumers() (defects []Defect) {
 	if g.options.Cluster != nil || !g.running() {
 		return nil
 	}
-	detail, err := g.server.JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Consumer: true})
+	detail, err := g.launcher.get().JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Consumer: true})
 	if err != nil { // JetStream is disabled, which Trouble explains
 		return nil
 	}

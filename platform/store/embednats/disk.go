@@ -30,7 +30,7 @@ func (s *Server) answerDisk(clustered bool) (err error) {
 	if clustered {
 		started = time.Unix(0, 0) // any server can reply, and its restart loses no acknowledged message
 	}
-	if s.disk, err = s.Connect("disk"); err != nil {
+	if s.disk, err = connectInProcess(priorityDialer{s.launcher}, "disk"); err != nil {
 		return err
 	}
 	_, err = s.disk.Subscribe(diskSubject, func(m *nats.Msg) {

@@ -25,7 +25,7 @@ func TestAcknowledgedMessagesAreSyncedWhenDiskReturns(t *testing.T) {
 	if lost, err := onDisk(t.Context()); lost || err != nil {
 		t.Errorf("lost %v, error %v", lost, err)
 	}
-	block := s.syncer.streams[filepath.Join(s.recovery.config.StoreDir, "jetstream", "$G", "streams", "S")]
+	block := s.syncer.streams[filepath.Join(s.guard.dir, "jetstream", "$G", "streams", "S")]
 	if block == nil || block.last != 1 || block.size <= 0 {
 		t.Errorf("synced %+v", block)
 	}

@@ -53,7 +53,7 @@ func taken(storeDir string) (bytes int64) {
 func (s *Server) Space() (used, limit int64) { return s.recovery.space() }
 
 func (r *recovery) space() (used, limit int64) {
-	info, err := r.server.Jsz(nil)
+	info, err := r.guard.launcher.get().Jsz(nil)
 	if err != nil || info.Disabled {
 		return 0, 0
 	}
@@ -71,9 +71,9 @@ func (r *recovery) full() string {
 
 // roomier reports whether more space has become available for full streams.
 func (r *recovery) roomier() bool {
-	if r.fixed || r.full() == "" {
+	if r.guard.options.MaxStoreBytes > 0 || r.full() == "" {
 		return false
 	}
 	used, limit := r.space()
-	return room(r.config.StoreDir) > max(used, limit)+probeBytes
+	return room(r.guard.dir) > max(used, limit)+probeBytes
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/embednats/streamindex"
 )
@@ -110,7 +111,7 @@ func hostPort(listen string) (string, int, error) {
 
 // Server is a running NATS server.
 type Server struct {
-	server     *server.Server
+	launcher   *launcher
 	mappings   *mappings
 	auth       *tokenAuth
 	port       *clientPort
@@ -133,40 +134,28 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if err := ensureMembership(ctx, o); err != nil {
 		return nil, err
 	}
-	opts, log := serverOptions(o), newLogger(o.Log)
-	out := &Server{early: o.AcknowledgeEarly}
-	out.port = newClientPort(o, out.Pipe, log.log)
-	auth := &tokenAuth{port: out.port, clients: map[uint64]*tokenClient{}}
-	if o.RequireTokens || o.Cluster != nil {
-		opts.CustomClientAuthentication = auth
-	}
-	s, err := server.NewServer(opts)
-	if err != nil {
-		return nil, fmt.Errorf("cannot create the embedded NATS server in %s: %w", o.DataDir, err)
-	}
-	auth.server = s
-	s.SetLoggerV2(log, false, false, false)
-	mapped, err := loadMappings(s.GlobalAccount(), opts.StoreDir)
+	dir, log := filepath.Clean(o.DataDir), newLogger(o.Log)
+	mapped, err := loadMappings(dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := replayJournal(opts.StoreDir, log.log); err != nil {
+	if err := replayJournal(dir, log.log); err != nil {
 		return nil, fmt.Errorf("cannot replay the stream journal in %s: %w", o.DataDir, err)
 	}
-	out.server, out.mappings, out.auth = s, mapped, auth
-	out.guard = newStoreGuard(s, opts.StoreDir, o, log)
-	out.recovery = newRecovery(out.guard, opts)
-	start := func() error {
-		s.Start()
-		return awaitReady(ctx, s, log, true)
-	}
-	if err := out.guard.open(ctx, start, out.recovery.enable); err != nil {
+	out := &Server{early: o.AcknowledgeEarly, mappings: mapped}
+	out.launcher = &launcher{log: log, create: func() (*server.Server, error) { return out.create(o) }}
+	out.port = newClientPort(o, out.Pipe, log.log)
+	out.auth = &tokenAuth{port: out.port, clients: map[uint64]*tokenClient{}}
+	out.guard = newStoreGuard(out.launcher, dir, o, log)
+	out.recovery = &recovery{guard: out.guard, log: log, admit: out.admitClients}
+	if err := out.guard.open(ctx); err != nil {
 		out.Close()
 		return nil, fmt.Errorf("cannot start the embedded NATS server in %s: %w", o.DataDir, err)
 	}
+	out.launcher.admit(true)
 	if o.Cluster == nil {
 		syncing, stop := context.WithCancel(context.Background())
-		out.stopSyncer, out.syncer = stop, startSyncer(syncing, opts.StoreDir, cmp.Or(o.SyncInterval, DefaultSyncInterval), o.UseJournal, out.guard, log.unsynced)
+		out.stopSyncer, out.syncer = stop, startSyncer(syncing, dir, cmp.Or(o.SyncInterval, DefaultSyncInterval), o.UseJournal, out.guard, log.unsynced)
 	}
 	watching, stop := context.WithCancel(context.Background())
 	out.stop = stop
@@ -178,7 +167,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		return nil, err
 	}
 	out.background.Go(func() {
-		if err := adaptBlockSizes(watching, s.GlobalAccount()); err != nil {
+		if err := adaptBlockSizes(watching, out.launcher); err != nil {
 			log.log.Warn("cannot adapt the size of message blocks in this NATS version; each active topic can take 8 MiB of memory", "error", err)
 		}
 	})
@@ -186,10 +175,10 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		out.Close()
 		return nil, err
 	}
-	if o.Cluster != nil || commitsRenamesEarly(opts.StoreDir) {
+	if o.Cluster != nil || commitsRenamesEarly(dir) {
 		out.background.Go(func() {
 			var once sync.Once
-			keepNewBlocksWriteThrough(watching, opts.StoreDir, func(err error) {
+			keepNewBlocksWriteThrough(watching, dir, func(err error) {
 				log.checkErrors(err)
 				once.Do(func() {
 					log.log.Warn("cannot control synchronous writes to new message blocks; writes can be slow, or a power failure can damage a stream that was just purged", "error", err)
@@ -198,7 +187,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		})
 	}
 	if o.Cluster == nil {
-		out.background.Go(func() { streamindex.NewSummarizer(opts.StoreDir, out.Sync).Run(watching, log.log) })
+		out.background.Go(func() { streamindex.NewSummarizer(dir, out.Sync).Run(watching, log.log) })
 	} else {
 		if err := serveStatus(out.disk, func() memberStatus { return out.memberStatus(o.Cluster) }); err != nil {
 			out.Close()
@@ -207,6 +196,37 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		out.awaitElection(ctx, log.log)
 	}
 	return out, nil
+}
+
+// create returns a NATS server that has not been started.
+func (s *Server) create(o Options) (*server.Server, error) {
+	opts := serverOptions(o)
+	if o.RequireTokens || o.Cluster != nil {
+		opts.CustomClientAuthentication = s.auth
+	}
+	created, err := server.NewServer(opts)
+	if err != nil {
+		return nil, err
+	}
+	s.port.disconnectAll() // the new server reuses the IDs of the clients
+	s.auth.attach(created)
+	return created, s.mappings.attach(created.GlobalAccount())
+}
+
+// admitClients ends a restart. The responders connect first, because a client takes a server without them for an external one.
+func (s *Server) admitClients(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, readyWait)
+	defer cancel()
+	for s.disk.ConnectedServerId() != s.launcher.get().ID() {
+		if !backoff.Sleep(ctx, time.Millisecond) {
+			return context.Cause(ctx)
+		}
+	}
+	if err := s.disk.FlushWithContext(ctx); err != nil {
+		return err
+	}
+	s.launcher.admit(true)
+	return nil
 }
 
 func (s *Server) openPort(address string) error {
@@ -271,8 +291,14 @@ func serverOptions(o Options) *server.Options {
 
 // Connect opens a connection inside the process, on which no byte passes a socket.
 func (s *Server) Connect(name string, extra ...nats.Option) (*nats.Conn, error) {
+	return connectInProcess(s.launcher, name, extra...)
+}
+
+func connectInProcess(to nats.InProcessConnProvider, name string, extra ...nats.Option) (*nats.Conn, error) {
 	opts := append([]nats.Option{
-		nats.InProcessServer(s.server),
+		nats.InProcessServer(to),
+		nats.ReconnectWait(localReconnectWait),
+		nats.ReconnectJitter(0, 0),
 		nats.Name(name),
 		nats.MaxReconnects(-1),
 		nats.Timeout(handshakeTimeout),
@@ -308,8 +334,7 @@ func (s *Server) Close() {
 		s.guard.checkAllBlocks()
 		s.guard.known() // only a running JetStream shows which damaged streams have been deleted
 	}
-	s.server.Shutdown()
-	s.server.WaitForShutdown()
+	s.launcher.stop()
 	if s.syncer != nil { // last, so that an orderly end leaves everything on the disk
 		s.stopSyncer()
 		<-s.syncer.done

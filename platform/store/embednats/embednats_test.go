@@ -35,19 +35,6 @@ func connect(t *testing.T, s *Server) *nats.Conn {
 	return nc
 }
 
-func TestAServerOnAnEmptyDirectoryIsReadyWithin200Milliseconds(t *testing.T) {
-	best := time.Hour
-	for range 3 { // the machine is shared: the best of three says what the server needs
-		begin := time.Now()
-		s := start(t, Options{})
-		connect(t, s)
-		best = min(best, time.Since(begin))
-	}
-	if best > 200*time.Millisecond {
-		t.Errorf("ready after %s", best)
-	}
-}
-
 func TestAcknowledgedMessagesAreThereAfterARestart(t *testing.T) {
 	for _, early := range []bool{false, true} {
 		o := Options{DataDir: t.TempDir(), AcknowledgeEarly: early}

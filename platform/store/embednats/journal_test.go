@@ -79,7 +79,7 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "permanent"}); err != nil {
 		t.Fatal(err)
 	}
-	dir, disk, restored := server.recovery.config.StoreDir, sync.Map{}, 0
+	dir, disk, restored := server.guard.dir, sync.Map{}, 0
 	s := newSyncer(dir, func(err error) { t.Error(err) })
 	defer s.watch.close()
 	defer s.blocks.closeAll()
@@ -132,7 +132,7 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 
 // setBlockSizes lets streams start new blocks early, as slow ones do.
 func setBlockSizes(t *testing.T, s *Server, size uint64) {
-	stores, err := streamStores(s.server.GlobalAccount())
+	stores, err := streamStores(s.launcher.get().GlobalAccount())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -74,7 +74,7 @@ func (g *storeGuard) openStream(store storecheck.Store, state server.StreamStore
 
 // checkAllBlocks precedes a stop of JetStream, after which a lost block looks like an expired one.
 func (g *storeGuard) checkAllBlocks() {
-	streams, _ := streamProgress(g.server) // fails if JetStream is disabled
+	streams, _ := streamProgress(g.launcher.get()) // fails if JetStream is disabled
 	for name := range streams {
 		g.checkBlocks(storecheck.Stream(g.dir, name), nil)
 	}

@@ -22,15 +22,15 @@ const mappingsFile = "mappings.json"
 
 // mappings are the subject mappings of the server's account.
 type mappings struct {
-	account *server.Account
-	path    string
+	path string
 
-	mu     sync.Mutex
-	stored map[string]string
+	mu      sync.Mutex
+	account *server.Account
+	stored  map[string]string
 }
 
-func loadMappings(account *server.Account, dir string) (*mappings, error) {
-	m := &mappings{account: account, path: filepath.Join(dir, mappingsFile), stored: map[string]string{}}
+func loadMappings(dir string) (*mappings, error) {
+	m := &mappings{path: filepath.Join(dir, mappingsFile), stored: map[string]string{}}
 	data, err := os.ReadFile(m.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return m, nil
@@ -38,13 +38,25 @@ func loadMappings(account *server.Account, dir string) (*mappings, error) {
 	if err == nil {
 		err = json.Unmarshal(data, &m.stored)
 	}
+	return m, m.loadError(err)
+}
+
+// attach applies the mappings to the account of a new server.
+func (m *mappings) attach(account *server.Account) (err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.account = account
 	for source, destination := range m.stored {
 		err = errors.Join(err, account.AddMapping(source, destination))
 	}
-	if err != nil {
-		return nil, fmt.Errorf("cannot load subject mappings from %s: %w; delete the file to recreate it from the catalog", m.path, err)
+	return m.loadError(err)
+}
+
+func (m *mappings) loadError(err error) error {
+	if err == nil {
+		return nil
 	}
-	return m, nil
+	return fmt.Errorf("cannot load subject mappings from %s: %w; delete the file to recreate it from the catalog", m.path, err)
 }
 
 // SetMapping durably maps the subjects that match source. An empty destination removes the mapping.

@@ -10,7 +10,7 @@ import (
 // Pipe opens a raw connection to the server inside the process, for whoever
 // carries it on to a client elsewhere.
 func (s *Server) Pipe() (net.Conn, error) {
-	conn, err := s.server.InProcessConn()
+	conn, err := s.launcher.InProcessConn()
 	if err != nil {
 		return nil, fmt.Errorf("cannot open a pipe to the embedded NATS server: %w", err)
 	}

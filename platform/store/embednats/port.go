@@ -100,6 +100,16 @@ func (p *clientPort) close() {
 	}
 }
 
+// disconnectAll ends the relays to a server that has stopped.
+func (p *clientPort) disconnectAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for r := range p.relays {
+		r.end(errRestarting)
+		p.drop(r)
+	}
+}
+
 func (p *clientPort) serve(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	r := &relay{port: p, socket: conn, wake: make(chan struct{}, 1)}

@@ -26,7 +26,7 @@ func openTestPort(t *testing.T, s *Server, configure func(*clientPort)) *clientP
 	p := newClientPort(Options{Memory: memory.NewRoot(64 << 20)}, s.Pipe, slog.New(slog.DiscardHandler))
 	p.burstStall = time.Hour // on a loaded machine, a healthy client can pause for seconds
 	configure(p)
-	syncer := newSyncer(s.recovery.config.StoreDir, func(err error) { t.Error(err) })
+	syncer := newSyncer(s.guard.dir, func(err error) { t.Error(err) })
 	if err := p.open("127.0.0.1:0", syncer); err != nil {
 		t.Fatal(err)
 	}

@@ -17,7 +17,7 @@ import (
 // Unless NATS syncs every write, a purge within a block replaces that block with an unsynced copy, and a purge of all
 // messages does the same to the stream's last sequence. A purge up to the start of a block only deletes files.
 func (s *Server) PurgePoint(stream string, wanted uint64) (point uint64, err error) {
-	config := s.server.JetStreamConfig()
+	config := s.launcher.get().JetStreamConfig()
 	if config == nil || config.SyncAlways {
 		return wanted, nil
 	}

@@ -8,10 +8,6 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
-
-	"github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nats.go"
-	"github.com/weirstream/weir/platform/store/embednats/restartnotice"
 )
 
 // Waits and sizes of the recovery.
@@ -31,25 +27,15 @@ const (
 	probeName  = ".weir-probe"
 )
 
-// recovery starts JetStream again after a write error, when a stream is damaged, or when
-// JetStream has turned itself off. Connections stay: publishers find no
-// responders for a moment, as with any restart of a server.
+// recovery restarts the server after a write error, when a stream is damaged, or when JetStream has disabled itself.
 type recovery struct {
-	server *server.Server
-	config server.JetStreamConfig // with which it is started anew
-	fixed  bool                   // somebody has said how much streams may take
-	guard  *storeGuard
-	log    *logger
+	guard *storeGuard
+	log   *logger
+	admit func(context.Context) error // lets the clients reconnect
 
 	mu    sync.Mutex // guards what follows
 	why   string     // empty: streams take messages
 	since time.Time
-}
-
-func newRecovery(g *storeGuard, o *server.Options) *recovery {
-	return &recovery{server: g.server, fixed: g.options.MaxStoreBytes > 0, guard: g, log: g.log, config: server.JetStreamConfig{
-		StoreDir: o.StoreDir, SyncInterval: o.SyncInterval, SyncAlways: o.SyncAlways, MaxStore: o.JetStreamMaxStore, Strict: !o.NoJetStreamStrict,
-	}}
 }
 
 // trouble says why streams refuse messages; empty if they do not.
@@ -63,7 +49,7 @@ func (r *recovery) trouble() string {
 		return ""
 	}
 	return fmt.Sprintf("streams have been rejecting messages since %s: %s; they recover automatically when %d KiB can be written to %s",
-		r.since.UTC().Format(time.RFC3339), r.why, probeBytes>>10, r.config.StoreDir)
+		r.since.UTC().Format(time.RFC3339), r.why, probeBytes>>10, r.guard.dir)
 }
 
 func (r *recovery) began() time.Time {
@@ -101,7 +87,7 @@ func (r *recovery) run(ctx context.Context) {
 		case <-watch.C:
 			r.guard.known() // records the deletion of a damaged stream
 			switch {
-			case !r.server.JetStreamEnabled():
+			case !r.guard.launcher.get().JetStreamEnabled():
 				r.set("JetStream disabled itself")
 			case r.roomier():
 				r.set("the storage limit was reached")
@@ -123,7 +109,7 @@ func (r *recovery) run(ctx context.Context) {
 			if r.log.err() != nil { // a restart would read the pages that the failed fsync has not stored
 				return
 			}
-			err := probe(r.config.StoreDir)
+			err := probe(r.guard.dir)
 			if err == nil {
 				pause = min(2*pause, longestRecovery)
 				if err = r.again(ctx); err != nil && ctx.Err() == nil {
@@ -143,19 +129,16 @@ func (r *recovery) run(ctx context.Context) {
 	}
 }
 
-// again starts JetStream anew: streams are read from their
-// files, and hold all that was acknowledged.
+// again restarts the server, which reads the streams from their files.
 func (r *recovery) again(ctx context.Context) error {
-	done, err := r.say()
-	if err != nil {
-		return err
+	if r.guard.launcher.get().Running() {
+		if err := r.guard.launcher.disconnect(); err != nil {
+			return fmt.Errorf("disconnect the clients: %w", err)
+		}
+		r.guard.checkAllBlocks()
+		r.guard.known()
 	}
-	defer done()
-	r.guard.checkAllBlocks()
-	r.guard.known()
-	if err := r.server.ShutdownJetStream(); err != nil {
-		return fmt.Errorf("stop JetStream: %w", err)
-	}
+	r.guard.launcher.stop()
 	for drained := false; !drained; { // marks of what has just been closed
 		select {
 		case <-r.log.marked:
@@ -165,35 +148,14 @@ func (r *recovery) again(ctx context.Context) error {
 	}
 	r.log.writeFailed.Store(false)
 	defer r.guard.leaving.Store(false)
-	if err := r.guard.open(ctx, r.enable, r.enable); err != nil {
+	if err := r.guard.open(ctx); err != nil {
 		return fmt.Errorf("start JetStream: %w", err)
+	}
+	if err := r.admit(ctx); err != nil {
+		return fmt.Errorf("admit the clients: %w", err)
 	}
 	r.log.log.Warn("JetStream was restarted, and streams are accepting messages again", "after", time.Since(r.began()).Round(time.Millisecond))
 	return nil
-}
-
-func (r *recovery) enable() error {
-	config := r.config
-	if !r.fixed {
-		config.MaxStore = room(config.StoreDir)
-	}
-	if err := r.log.err(); err != nil {
-		return err
-	}
-	return r.server.EnableJetStream(&config)
-}
-
-// say tells clients meanwhile that streams are not gone.
-func (r *recovery) say() (done func(), err error) {
-	nc, err := nats.Connect("", nats.InProcessServer(r.server))
-	if err != nil {
-		return nil, fmt.Errorf("cannot notify clients that streams are recovering: %w", err)
-	}
-	if _, err := restartnotice.Announce(nc); err != nil {
-		nc.Close()
-		return nil, fmt.Errorf("cannot notify clients that streams are recovering: %w", err)
-	}
-	return nc.Close, nil
 }
 
 // probe writes as much as a stream needs to go on.

@@ -3,12 +3,12 @@ package embednats
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/weirstream/weir/platform/store/embednats/restartnotice"
 )
 
 func TestRecoveringStreamsAreNotReportedAsMissing(t *testing.T) {
@@ -26,9 +26,6 @@ func TestRecoveringStreamsAreNotReportedAsMissing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if restartnotice.Is(t.Context(), nc) {
-		t.Fatal("nothing comes back, and somebody says so")
-	}
 	stop, asked := make(chan struct{}), make(chan int)
 	go func() { // like a reader whose stream is missing
 		gone := 0
@@ -39,20 +36,19 @@ func TestRecoveringStreamsAreNotReportedAsMissing(t *testing.T) {
 				return
 			default:
 			}
-			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
 			m, err := nc.RequestWithContext(ctx, "$JS.API.STREAM.INFO.B", nil)
-			if err == nil && isGone(m) && !restartnotice.Is(ctx, nc) {
-				if m, err = nc.RequestWithContext(ctx, "$JS.API.STREAM.INFO.B", nil); err == nil && isGone(m) {
-					gone++
-				}
+			if errors.Is(err, nats.ErrNoResponders) || err == nil && isGone(m) {
+				gone++
 			}
 			cancel()
 		}
 	}()
 	for range 20 {
-		// As in production, restarts are apart: NATS panics if JetStream stops before its API goroutines have started.
-		time.Sleep(firstRecovery / 10)
 		if err := s.recovery.again(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := js.Stream(t.Context(), "A"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -60,11 +56,30 @@ func TestRecoveringStreamsAreNotReportedAsMissing(t *testing.T) {
 	if gone := <-asked; gone != 0 {
 		t.Errorf("a stream was taken for deleted %d times", gone)
 	}
-	if restartnotice.Is(t.Context(), nc) {
-		t.Error("streams are back, and somebody says that they are not")
-	}
 	if _, err := js.Publish(t.Context(), "B", nil); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestARequestIsExecutedOnceAfterRestarts(t *testing.T) {
+	t.Parallel()
+	r := newGuardRig(t)
+	r.start()
+	defer r.server.Close()
+	r.must(r.server.SetMapping("alias", "other"))
+	for range 3 {
+		r.must(r.server.recovery.again(t.Context()))
+	}
+	const requests = 50
+	for range requests { // without a name, each execution creates another consumer
+		_, err := r.js.Conn().Request("$JS.API.CONSUMER.CREATE.other", []byte(`{"stream_name":"other","config":{"inactive_threshold":600000000000}}`), time.Minute)
+		r.must(err)
+	}
+	_, err := r.js.Publish(t.Context(), "alias", nil)
+	r.must(err)
+	stream, err := r.js.Stream(t.Context(), "other")
+	if r.must(err); stream.CachedInfo().State.Consumers != requests {
+		t.Errorf("%d requests have created %d consumers", requests, stream.CachedInfo().State.Consumers)
 	}
 }
 

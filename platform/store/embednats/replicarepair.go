@@ -165,7 +165,7 @@ func unrepairable(store storecheck.Store, damage *storecheck.Damage) error {
 	return nil
 }
 
-// replaceReplicas deletes the damaged stores as soon as that is safe. JetStream must be stopped.
+// replaceReplicas deletes the damaged stores as soon as that is safe. The server must be stopped.
 func (g *storeGuard) replaceReplicas(ctx context.Context, damaged damages) error {
 	if len(damaged) == 0 {
 		return nil
@@ -184,15 +184,7 @@ func (g *storeGuard) replaceReplicas(ctx context.Context, damaged damages) error
 			return repair.plan(ctx, nc, g.dir, g.options.Name)
 		})
 	}
-	var err error
-	if g.opened {
-		g.waiting.Store(&status)
-		defer g.waiting.Store(nil)
-		err = g.connected(wait)
-	} else {
-		err = observe(ctx, g.options, status, wait)
-	}
-	if err != nil {
+	if err := observe(ctx, g.options, status, wait); err != nil {
 		return fmt.Errorf("cannot repair a damaged replica: %w", err)
 	}
 	for _, store := range repair.orphaned {
@@ -211,7 +203,7 @@ func (g *storeGuard) replaceReplicas(ctx context.Context, damaged damages) error
 }
 
 func (g *storeGuard) connected(use func(*nats.Conn) error) error {
-	nc, err := (&Server{server: g.server}).Connect("repair")
+	nc, err := connectInProcess(g.launcher, "repair")
 	if err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (s *Server) storeReport() storeReport {
 		report.Damaged[store.Name()], report.Streams[store.Name()] = damage.Cause, replica{CatchingUp: true}
 	}
 	before := s.raftGroups()
-	detail, err := s.server.JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Config: true, RaftGroups: true})
+	detail, err := s.launcher.get().JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Config: true, RaftGroups: true})
 	if err != nil { // JetStream is disabled, which Trouble explains
 		return report
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 	"github.com/weirstream/weir/platform/store/embednats/streamindex"
@@ -26,8 +25,6 @@ const (
 	// synced immediately.
 	singleUnsynced  = 30 * time.Second
 	replicaUnsynced = 2*jetStreamSync + time.Minute
-	// settleTime precedes a stop of JetStream, which panics if the goroutines of its API have not started.
-	settleTime = 200 * time.Millisecond
 )
 
 // damages is indexed by store.
@@ -36,15 +33,14 @@ type damages map[storecheck.Store]*storecheck.Damage
 // storeGuard keeps JetStream from opening damaged files, which it would truncate or treat as missing. A single server keeps a
 // damaged stream offline, and a server of a cluster replaces it with a copy from the others. See ADR 200.
 type storeGuard struct {
-	dir     string
-	options Options
-	server  *server.Server
-	log     *logger
+	dir      string
+	options  Options
+	launcher *launcher
+	log      *logger
 	// leaving is set while the server checks whether it can stop JetStream to repair its replicas.
 	leaving atomic.Bool
-	waiting atomic.Pointer[memberStatus] // set while JetStream is stopped for a repair
-	rebuilt sync.Map                     // by store, whether JetStream has rebuilt its index at the last start
-	found   chan struct{}                // signals new damage in an open stream
+	rebuilt sync.Map      // by store, whether JetStream has rebuilt its index at the last start
+	found   chan struct{} // signals new damage in an open stream
 
 	mu        sync.Mutex // guards the fields below
 	opened    bool       // JetStream has been started before
@@ -56,28 +52,24 @@ type storeGuard struct {
 	firstBlocks map[server.StreamStore]uint64
 }
 
-func newStoreGuard(s *server.Server, dir string, o Options, log *logger) *storeGuard {
-	return &storeGuard{dir: dir, options: o, server: s, log: log, found: make(chan struct{}, 1), damaged: damages{}}
+func newStoreGuard(l *launcher, dir string, o Options, log *logger) *storeGuard {
+	return &storeGuard{dir: dir, options: o, launcher: l, log: log, found: make(chan struct{}, 1), damaged: damages{}}
 }
 
-// open checks the stores and calls start. It calls restart if JetStream has failed to open a stream that looked intact.
-func (g *storeGuard) open(ctx context.Context, start, restart func() error) error {
-	for unopened := (damages{}); ; start = restart {
-		if err := g.openOnce(ctx, unopened, start); err != nil {
+// open checks the stores and starts the server. It does so again if JetStream has failed to open a stream that looked intact.
+func (g *storeGuard) open(ctx context.Context) error {
+	for unopened := (damages{}); ; g.launcher.stop() {
+		if err := g.openOnce(ctx, unopened); err != nil {
 			return err
 		}
 		before := len(unopened)
 		if err := g.findUnopened(unopened); err != nil || len(unopened) == before {
 			return cmp.Or(err, g.noteOpened())
 		}
-		backoff.Sleep(ctx, settleTime)
-		if err := g.server.ShutdownJetStream(); err != nil {
-			return err
-		}
 	}
 }
 
-func (g *storeGuard) openOnce(ctx context.Context, unopened damages, start func() error) (err error) {
+func (g *storeGuard) openOnce(ctx context.Context, unopened damages) (err error) {
 	g.mu.Lock()
 	g.lost = nil
 	g.mu.Unlock()
@@ -113,7 +105,7 @@ func (g *storeGuard) openOnce(ctx context.Context, unopened damages, start func(
 	g.mu.Lock()
 	g.damaged, g.offline, g.inventory = damaged, offline, kept
 	g.mu.Unlock()
-	return start()
+	return g.launcher.start(ctx, true)
 }
 
 // check returns the damaged stores, and restores the indexes of the others.
@@ -177,14 +169,14 @@ func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.List
 
 // findUnopened adds the streams that a single server has skipped, although they have a configuration.
 func (g *storeGuard) findUnopened(unopened damages) error {
-	if g.options.Cluster != nil || !g.server.JetStreamEnabled() {
+	if g.options.Cluster != nil || !g.launcher.get().JetStreamEnabled() {
 		return nil
 	}
 	stores, err := storecheck.List(g.dir)
 	if err != nil {
 		return err
 	}
-	open, err := streamProgress(g.server)
+	open, err := streamProgress(g.launcher.get())
 	if err != nil {
 		return err
 	}
@@ -221,7 +213,7 @@ func (g *storeGuard) noteOpened() error {
 
 // streamStore returns nil unless a stream is open. NATS has no API for the state of a replica that is not the leader.
 func (g *storeGuard) streamStore(name string) server.StreamStore {
-	stream, _ := lookupStream(g.server.GlobalAccount(), name)
+	stream, _ := lookupStream(g.launcher.get().GlobalAccount(), name)
 	if s, ok := stream.(interface{ Store() server.StreamStore }); ok {
 		return s.Store()
 	}
@@ -311,7 +303,7 @@ func (g *storeGuard) isDeleted(store storecheck.Store) bool {
 		return true
 	}
 	if listing := g.inventory[store.Name()]; listing != nil && listing.Missing {
-		stream, enabled := lookupStream(g.server.GlobalAccount(), store.Name())
+		stream, enabled := lookupStream(g.launcher.get().GlobalAccount(), store.Name())
 		return enabled && stream == nil
 	}
 	return !store.Exists()

@@ -14,7 +14,7 @@ type Stream struct {
 
 // Streams returns the state of all streams by name. It is about 100 times cheaper than one request
 // per stream.
-func (s *Server) Streams() (map[string]Stream, error) { return streamProgress(s.server) }
+func (s *Server) Streams() (map[string]Stream, error) { return streamProgress(s.launcher.get()) }
 
 func streamProgress(s *server.Server) (map[string]Stream, error) {
 	detail, err := s.JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Config: true})

@@ -32,7 +32,7 @@ func TestEveryFileThatAStreamWritesIsSynced(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := server.recovery.config.StoreDir
+	dir := server.guard.dir
 	s := newSyncer(dir, func(err error) { t.Error(err) })
 	defer s.watch.close()
 	defer s.blocks.closeAll()

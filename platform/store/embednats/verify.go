@@ -26,7 +26,7 @@ func (g *storeGuard) verifyName() string {
 	if g.options.Cluster == nil {
 		return ""
 	}
-	return g.server.Name()
+	return g.launcher.get().Name()
 }
 
 // serveVerification responds to the requests of package verification until ctx ends.
@@ -90,7 +90,7 @@ func (g *storeGuard) verify(ctx context.Context, v *storecheck.Verifier, r verif
 	}
 	config, _ := store.Config()
 	if config.Replicas > 1 {
-		_ = g.server.JetStreamStepdownStream(server.DEFAULT_GLOBAL_ACCOUNT, r.Stream) // fails unless this server leads the stream
+		_ = g.launcher.get().JetStreamStepdownStream(server.DEFAULT_GLOBAL_ACCOUNT, r.Stream) // fails unless this server leads the stream
 	}
 	return verification.Response{Damage: damage.Cause, Replicated: config.Replicas > 1}
 }

@@ -14,7 +14,6 @@ import (
 	nats_js "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/store/embednats/restartnotice"
 	"github.com/weirstream/weir/platform/store/jsdomain"
 	"github.com/weirstream/weir/platform/store/natslimits"
 	"github.com/weirstream/weir/platform/store/topicarchive"
@@ -281,7 +280,7 @@ func (t Topic) streamInfo(ctx context.Context, nc *nats.Conn) (state, error) {
 	}
 	switch {
 	case answer.notFound():
-		return state{}, fmt.Errorf("stream %s of topic %s: %w", t.Stream, t.Name, Gone(ctx, nc, ErrNoTopic))
+		return state{}, fmt.Errorf("stream %s of topic %s: %w", t.Stream, t.Name, ErrNoTopic)
 	case answer.Error != nil:
 		return state{}, fmt.Errorf("cannot look up stream %s: %w", t.Stream, t.explainOffline(ctx, nc, answer.Error))
 	}
@@ -312,15 +311,6 @@ func (t Topic) streamInfo(ctx context.Context, nc *nats.Conn) (state, error) {
 		}
 	}
 	return out, nil
-}
-
-// Gone is for an error that may say that a topic has no stream: while the log's server
-// starts its streams again they only seem to be gone, and the error is ErrRestarting.
-func Gone(ctx context.Context, nc *nats.Conn, err error) error {
-	if errors.Is(err, ErrNoTopic) && restartnotice.Is(ctx, nc) {
-		return ErrRestarting
-	}
-	return err
 }
 
 // fit refuses streams from which messages may go missing in the middle, or

@@ -202,6 +202,5 @@ var (
 	ErrTopicExists = errors.New("topic already exists")
 	ErrUnfit       = errors.New("the JetStream stream is not compatible with the topic")
 	ErrFewServers  = errors.New("the NATS cluster has too few servers for the requested number of replicas")
-	ErrRestarting  = errors.New("JetStream is restarting")
 	ErrFull        = errors.New("JetStream has no storage space left")
 )

@@ -12,7 +12,6 @@ import (
 	nats_js "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/store/embednats"
-	"github.com/weirstream/weir/platform/store/embednats/restartnotice"
 )
 
 func TestAPlainClientsRecordLandsInFNV1aOfItsKeyModuloPartitions(t *testing.T) {
@@ -149,27 +148,6 @@ func TestALogWithoutSpaceSaysSo(t *testing.T) {
 	}
 	if !errors.Is(err, ErrFull) {
 		t.Errorf("2 MB in a log of 1 MiB: %v", err)
-	}
-}
-
-func TestATopicWhoseStreamComesBackIsNotTakenForDeleted(t *testing.T) {
-	nc := serve(t)
-	topic := Topic{Name: "a", Incarnation: 1}
-	sub, err := restartnotice.Announce(nc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := Verify(t.Context(), nc, topic); !errors.Is(err, ErrRestarting) || errors.Is(err, ErrNoTopic) {
-		t.Errorf("while streams are on their way back: %v", err)
-	}
-	if err := sub.Unsubscribe(); err != nil {
-		t.Fatal(err)
-	}
-	if err := nc.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	if err := Verify(t.Context(), nc, topic); !errors.Is(err, ErrNoTopic) {
-		t.Errorf("when they are all there: %v", err)
 	}
 }
 

@@ -30,7 +30,7 @@ func (r *reader) standing(ctx context.Context) (state, error) {
 		}
 		behind := err == nil && s.replicas > 1 && s.incarnation == r.pos.Incarnation && s.last < max(r.pos.reach(), r.seen)
 		gone := errors.Is(err, ErrNoTopic)
-		if errors.Is(err, ErrRestarting) || behind && s.leader == "" {
+		if behind && s.leader == "" {
 			gone, began = true, time.Now() // however long it takes
 		}
 		if !behind && !gone || time.Since(began) > r.cfg.Patience {
