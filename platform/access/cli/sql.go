@@ -13,13 +13,12 @@ import (
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/frontend"
-	"golang.org/x/term"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
-
-// maxSQLBytes is the maximum size of a SQL script, like the limit on pipeline files.
-const maxSQLBytes = 256 << 10
 
 func (a *app) sqlCommand() *cobra.Command {
 	var (
@@ -107,12 +106,12 @@ func (a *app) sqlText(statement, file string) (string, error) {
 		defer opened.Close()
 		in = opened
 	}
-	b, err := io.ReadAll(io.LimitReader(in, maxSQLBytes+1))
+	b, err := io.ReadAll(io.LimitReader(in, syntax.MaxTextBytes+1))
 	if err != nil {
 		return "", fmt.Errorf("cannot read the query: %w", err)
 	}
-	if len(b) > maxSQLBytes {
-		return "", fmt.Errorf("the query is larger than %d KiB", maxSQLBytes>>10)
+	if len(b) > syntax.MaxTextBytes {
+		return "", fmt.Errorf("the query is larger than %d KiB", syntax.MaxTextBytes>>10)
 	}
 	return string(b), nil
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // shellHelp is the output of \?.
@@ -80,6 +82,6 @@ func (s *session) edit(statement string) (string, error) {
 	if err := cmd.Run(); err != nil {
 		return "", fail(ExitFailure, fmt.Errorf("run the editor %q: %w", editor, err), "the statement was not run; to use another editor, set VISUAL or EDITOR")
 	}
-	text, err := s.app.readText(f.Name(), maxSQLBytes)
+	text, err := s.app.readText(f.Name(), syntax.MaxTextBytes)
 	return strings.TrimSpace(string(text)), err
 }
