@@ -83,6 +83,9 @@ func (s *Service) Import(ctx context.Context, receive func() (*weirv1.ImportSave
 		id, address := s.options.Node.Leader()
 		return nil, &raftmeta.NotLeaderError{Leader: id, Address: address}
 	}
+	if err := s.options.Node.RequireFormat(ctx); err != nil {
+		return nil, fmt.Errorf("import savepoint: %w", err)
+	}
 	first, err := receive()
 	if errors.Is(err, io.EOF) {
 		return nil, damaged("the archive is empty")
