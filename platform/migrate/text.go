@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -55,8 +56,17 @@ type edit struct {
 	text string
 }
 
+// tripleBar matches a former spelling of ||, and the strings, names and comments that can contain it.
+var tripleBar = lazyregexp.New("(?s)'[^']*'|`[^`]*`|\"[^\"]*\"|\\$\\$.*?\\$\\$|(?:--|//)[^\n]*|/\\*.*?\\*/|\\|\\|\\|")
+
 // rewriteScript keeps everything else, including comments.
 func rewriteScript(script string) string {
+	script = tripleBar.ReplaceAllStringFunc(script, func(match string) string {
+		if match == "|||" {
+			return "||"
+		}
+		return match
+	})
 	body := strings.TrimPrefix(script, "\xef\xbb\xbf")
 	edits := slices.Concat(optionEdits(body), settingEdits(body))
 	slices.SortFunc(edits, func(a, b edit) int { return cmp.Compare(a.From, b.From) })

@@ -16,6 +16,7 @@ func TestTextRewritesOnlyOptionsAndSettings(t *testing.T) {
 	for stored, want := range map[string]string{
 		"SET 'pipeline.plan-version' = '2' ;\nSELECT 1":          "SELECT 1",
 		"-- SET 'pipeline.plan-version' = '2';\nSELECT 1":        "",
+		"SELECT a ||| '|||' /* ||| */ FROM t":                    "SELECT a || '|||' /* ||| */ FROM t",
 		"SELECT 'after' = s, 'every' FROM t WHERE ('poll' = s)":  "",
 		"SELECT * FROM t /*+ OPTIONS('settle' = 'settle') */":    "SELECT * FROM t /*+ OPTIONS('min_file_age' = 'settle') */",
 		table + "('marks' = 'm', 'connector' = 'redis')":         table + "('checkpoint_prefix' = 'm', 'connector' = 'redis')",

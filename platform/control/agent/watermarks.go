@@ -32,7 +32,7 @@ func (a *Agent) RemoteSources(sources []cluster.SourceProgress) {
 		}
 		for _, s := range j.SharedSources() {
 			if s.Operator == p.Operator && s.Attempt == p.Attempt {
-				s.Tracker.SetRemote(operator.SourceProgress{Watermark: p.Watermark, Stored: p.Stored, Records: p.Records}, p.Workers, j.Now().UnixMicro())
+				s.Tracker.SetRemote(operator.SourceProgress{Watermark: p.Watermark, Stored: p.Stored, Records: p.Records}, j.Now().UnixMicro())
 			}
 		}
 	}

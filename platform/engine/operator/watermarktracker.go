@@ -69,7 +69,6 @@ func (t *WatermarkTracker) Records() (n uint64) {
 // SourceTracker holds the recent watermark history of one source, across all of its tasks.
 type SourceTracker struct {
 	local, remote atomic.Uint64 // records
-	peers         atomic.Int64  // the most workers that have contributed to remote
 
 	mu      sync.Mutex // guards the fields below
 	own     SourceProgress
@@ -106,18 +105,14 @@ func (s *SourceTracker) Local() SourceProgress {
 	return p
 }
 
-// SetRemote records the merged progress of the given number of other workers. Progress never
+// SetRemote records the merged progress of the other workers. Progress never
 // moves backward, because a new leader initially has the reports of only some workers.
-func (s *SourceTracker) SetRemote(p SourceProgress, workers int, now int64) {
+func (s *SourceTracker) SetRemote(p SourceProgress, now int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.remote.Store(max(s.remote.Load(), p.Records))
-	s.peers.Store(max(s.peers.Load(), int64(workers)))
 	s.sample(p.Watermark, p.Stored, now)
 }
-
-// Peers returns the number of other workers whose progress is known.
-func (s *SourceTracker) Peers() int { return int(s.peers.Load()) }
 
 // Records returns the number of records that all tasks have read in this attempt.
 func (s *SourceTracker) Records() uint64 { return s.local.Load() + s.remote.Load() }

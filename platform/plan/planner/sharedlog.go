@@ -17,9 +17,8 @@ import (
 
 // LogSharing is a World in which the CDC sources of one database can share a connection, and so can its sinks.
 type LogSharing interface {
-	// SharesLogs reports whether they do. previous is the graph whose positions the sources continue from or must
-	// reach, or nil.
-	SharesLogs() (previous *jobgraph.Graph, shares bool)
+	// Positioned returns the graph whose positions the sources continue from or must reach, or nil.
+	Positioned() *jobgraph.Graph
 }
 
 // sharesConnections reports whether the sources and the sinks of one database can share a connection, and returns the
@@ -29,8 +28,7 @@ func (l *logical) sharesConnections() (*jobgraph.Graph, bool) {
 	if !ok {
 		return nil, false
 	}
-	previous, shares := w.SharesLogs()
-	return cmp.Or(previous, &jobgraph.Graph{}), shares
+	return cmp.Or(w.Positioned(), &jobgraph.Graph{}), true
 }
 
 // logGroup is a set of sources that share a log.

@@ -27,7 +27,7 @@ func planMirror(t *testing.T, statement string) (ids []string, ends []lineage.Co
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	plan, problems := planner.Make(script.File, sharingWorld{shares: true})
+	plan, problems := planner.Make(script.File, sharingWorld{})
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
@@ -98,7 +98,7 @@ func TestCatalogsThatAreOnlyDestinations(t *testing.T) {
 			t.Errorf("%s: got %v", options, ends)
 		}
 		script, _ := sqlfile.Parse("test", mirrorCatalogs+statement, nil)
-		plan, _ := planner.Make(script.File, sharingWorld{shares: true})
+		plan, _ := planner.Make(script.File, sharingWorld{})
 		for stage, o := range plan.Graph.Operators() {
 			if strings.HasPrefix(o.ID, "sink.lake") && (len(stage.Operators) < 2 || stage.Operators[len(stage.Operators)-2].Kind != "mirror_keys") {
 				t.Errorf("%s is not chained to its keys, which then cannot observe stale tables", o.ID)

@@ -16,14 +16,14 @@ import (
 // sharingWorld plans a revision that follows before.
 type sharingWorld struct {
 	world
-	before *jobgraph.Graph
-	shares bool
+	before   *jobgraph.Graph
+	separate bool // plans without a LogSharing
 	// warnings, if set, receives the hints of the warnings about separate connections.
 	warnings *[]string
 }
 
-func (w sharingWorld) Before() *jobgraph.Graph             { return w.before }
-func (w sharingWorld) SharesLogs() (*jobgraph.Graph, bool) { return w.before, w.shares }
+func (w sharingWorld) Before() *jobgraph.Graph     { return w.before }
+func (w sharingWorld) Positioned() *jobgraph.Graph { return w.before }
 
 // planLogs plans a view for each table, which is a name and further options. It returns the sources of each stage, and
 // the shared log of each source.
@@ -39,7 +39,11 @@ func planLogs(t *testing.T, w sharingWorld, tables ...string) (g *jobgraph.Graph
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	plan, problems := planner.Make(script.File, w)
+	var in planner.World = w
+	if w.separate {
+		in = w.world
+	}
+	plan, problems := planner.Make(script.File, in)
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
@@ -60,28 +64,28 @@ func planLogs(t *testing.T, w sharingWorld, tables ...string) (g *jobgraph.Graph
 
 func TestSourcesOfOneDatabaseShareALog(t *testing.T) {
 	const shop, moved = " 'url' = 'postgres://db/shop'", " 'url' = 'postgres://new/shop'"
-	first, stages, logs := planLogs(t, sharingWorld{shares: true},
+	first, stages, logs := planLogs(t, sharingWorld{},
 		"b"+shop, "c 'hostname' = 'DB', 'database-name' = 'shop'", "d 'url' = 'postgres://db/other'", "e"+shop+", 'slot' = 'mine'", "f"+shop+", 'sslmode' = 'require'")
 	if stages != "bc d e f" || logs["e"] != "" || logs["b"] == logs["d"] {
 		t.Errorf("got the stages %q and the logs %v", stages, logs)
 	}
 
 	// The slot survives a new first table, the removal of a table, and a new address.
-	_, stages, next := planLogs(t, sharingWorld{before: first, shares: true}, "a"+moved, "b"+moved)
+	_, stages, next := planLogs(t, sharingWorld{before: first}, "a"+moved, "b"+moved)
 	if stages != "ab" || next["a"] != logs["b"] {
 		t.Errorf("got the stages %q and the logs %v, after %v", stages, next, logs)
 	}
 
 	// Positions of different slots cannot be merged.
-	if _, stages, _ = planLogs(t, sharingWorld{before: first, shares: true}, "b"+shop, "f"+shop); stages != "b f" {
+	if _, stages, _ = planLogs(t, sharingWorld{before: first}, "b"+shop, "f"+shop); stages != "b f" {
 		t.Errorf("got the stages %q", stages)
 	}
 }
 
 func TestExistingSourcesKeepTheirOwnLog(t *testing.T) {
 	const shop = " 'url' = 'postgres://db/shop'"
-	released, _, _ := planLogs(t, sharingWorld{}, "a"+shop, "b"+shop)
-	again, _, _ := planLogs(t, sharingWorld{before: released, shares: true}, "a"+shop, "b"+shop)
+	released, _, _ := planLogs(t, sharingWorld{separate: true}, "a"+shop, "b"+shop)
+	again, _, _ := planLogs(t, sharingWorld{before: released}, "a"+shop, "b"+shop)
 	was, err := jobgraph.Encode(released)
 	if err != nil {
 		t.Fatal(err)
@@ -89,7 +93,7 @@ func TestExistingSourcesKeepTheirOwnLog(t *testing.T) {
 	if is, err := jobgraph.Encode(again); err != nil || !slices.Equal(was, is) {
 		t.Errorf("the graph has changed from %s to %s (%v)", was, is, err)
 	}
-	if _, stages, _ := planLogs(t, sharingWorld{before: released, shares: true}, "a"+shop, "b"+shop, "c"+shop, "d"+shop); stages != "a b cd" {
+	if _, stages, _ := planLogs(t, sharingWorld{before: released}, "a"+shop, "b"+shop, "c"+shop, "d"+shop); stages != "a b cd" {
 		t.Errorf("got the stages %q", stages)
 	}
 }
@@ -97,7 +101,7 @@ func TestExistingSourcesKeepTheirOwnLog(t *testing.T) {
 func TestSeparateConnectionsToOneDatabaseAreReported(t *testing.T) {
 	const shop = " 'url' = 'postgres://db/shop'"
 	var hints []string
-	w := sharingWorld{shares: true, warnings: &hints}
+	w := sharingWorld{warnings: &hints}
 	w.before, _, _ = planLogs(t, w, "a"+shop, "b"+shop, "c 'url' = 'postgres://db/other'")
 	w.before, _, _ = planLogs(t, w, "a"+shop, "b"+shop+", 'sslmode' = 'disable'")
 	planLogs(t, w, "a"+shop, "b"+shop)

@@ -92,14 +92,6 @@ func (p *idleness) merged() bool { return len(p.region.Sources) > 1 }
 // maxSilence returns the silence after which the source stops holding back other sources.
 func (p *idleness) maxSilence() int64 { return silenceLimit + p.discovery }
 
-// limit returns the silence after which the source is idle, and false if it never becomes idle.
-func (p *idleness) limit() (int64, bool) {
-	if p.source.Peers() < p.region.Peers {
-		return adoptAfter, true // workers of earlier versions do not share a watermark to adopt
-	}
-	return p.maxSilence(), p.merged()
-}
-
 // observe updates the length of the silence. It must run before new rows are emitted.
 func (p *idleness) observe(now int64) {
 	p.silence = min(p.silence+max(now-p.ticked, 0), p.maxSilence())
@@ -108,7 +100,7 @@ func (p *idleness) observe(now int64) {
 	if records == p.records {
 		return
 	}
-	if limit, ok := p.limit(); ok && p.silence >= limit-silenceSkew {
+	if p.merged() && p.silence >= p.maxSilence()-silenceSkew {
 		p.holdUntil = now + adoptAfter
 	}
 	p.records, p.silence, p.resumed, p.idle = records, 0, false, false
@@ -152,8 +144,7 @@ func (p *idleness) update(o *Operator, now int64) {
 	if quiet && p.idleAt != 0 && now >= p.idleAt && p.region.Records() == 0 { // nothing has arrived during the sleep
 		p.silence = p.maxSilence()
 	}
-	limit, ok := p.limit()
-	p.idle = ok && quiet && p.silence >= limit
+	p.idle = p.merged() && quiet && p.silence >= p.maxSilence()
 }
 
 // watermark returns the watermark of the task.

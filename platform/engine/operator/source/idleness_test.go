@@ -34,7 +34,6 @@ type simulation struct {
 	logs    [][][]logRecord // by source and partition
 	read    [][]int         // records delivered, by source and partition
 	stored  bool            // the connector reports when records were stored
-	shared  bool            // workers exchange their progress
 	latency int64           // the longest time a record takes to reach its reader
 
 	tasks    []*simulatedTask
@@ -59,7 +58,7 @@ type simulatedTask struct {
 
 func newSimulation(t *testing.T, seed uint64, sources, partitions int) *simulation {
 	s := &simulation{
-		t: t, rng: rand.New(rand.NewPCG(seed, 1)), now: 1000 * second, config: `{"event_time":"at"}`, stored: true, shared: true,
+		t: t, rng: rand.New(rand.NewPCG(seed, 1)), now: 1000 * second, config: `{"event_time":"at"}`, stored: true,
 		latency: second, watermark: element.MinTime, items: make([][]snapshot.Item, sources),
 	}
 	for range sources {
@@ -160,9 +159,7 @@ func (s *simulation) run(duration int64) {
 		for _, i := range s.rng.Perm(len(s.tasks)) {
 			s.tasks[i].step()
 		}
-		if s.shared {
-			s.exchange()
-		}
+		s.exchange()
 	}
 }
 
@@ -175,7 +172,7 @@ func (s *simulation) exchange() {
 					others = others.Merge(from.Sources[id].Local())
 				}
 			}
-			tracker.SetRemote(others, to.Peers, s.now)
+			tracker.SetRemote(others, s.now)
 		}
 	}
 }
@@ -389,15 +386,6 @@ func TestASilentSourceBecomesIdleAfterOneMinuteEvenIfThePipelineSleeps(t *testin
 	if resting, wakeAt := s.resting(), s.stop(); !resting || wakeAt != 0 {
 		t.Errorf("resting: %t, woken at %d", resting, wakeAt)
 	}
-}
-
-func TestAnEmptyPartitionDoesNotBlockWhenWorkersShareNothing(t *testing.T) {
-	s := newSimulation(t, 1, 1, 2)
-	s.shared = false
-	s.start(2, 2)
-	s.publish(0, 0, 100)
-	s.run(12 * second)
-	s.expectWatermark("with a worker of an earlier version", 99)
 }
 
 func TestAnExplicitIdleTimeoutReplacesTheDefaultPolicy(t *testing.T) {

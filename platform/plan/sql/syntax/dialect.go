@@ -38,10 +38,9 @@ type grammar struct {
 
 var grammars = [...]grammar{
 	Flink: {
-		symbols: []string{"<=", ">=", "<>", "!=", "|||", "||", "::", "=>", "->>", "->"},
+		symbols: []string{"<=", ">=", "<>", "!=", "||", "::", "=>", "->>", "->"},
 		strengths: strengths(map[int][]string{
 			isStrength:      {"=", "<>", "!=", "<", "<=", ">", ">=", "IS", "IN", "BETWEEN", "LIKE", "SIMILAR", "NOT", "OVERLAPS"},
-			otherStrength:   {"|||"}, // not Flink's, but release 9edf33cb accepts it
 			productStrength: {"||"},
 			zoneStrength:    {"->", "->>"}, // stronger than ||, which would otherwise extend the key
 		}),
@@ -84,6 +83,6 @@ var spellings = map[string]struct {
 	name    string
 	negated bool
 }{
-	"!=": {"<>", false}, "|||": {"||", false}, "~~": {"LIKE", false}, "~~*": {"ILIKE", false},
+	"!=": {"<>", false}, "~~": {"LIKE", false}, "~~*": {"ILIKE", false},
 	"!~~": {"LIKE", true}, "!~~*": {"ILIKE", true}, "!~": {"~", true}, "!~*": {"~*", true},
 }

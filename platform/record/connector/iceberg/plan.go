@@ -37,10 +37,9 @@ type part struct {
 
 // prepared holds the files for a snapshot, and the schema and spec with which they were written.
 type prepared struct {
-	Schema int      `json:"schema"`
-	Spec   int      `json:"spec"`
-	Types  []string `json:"types,omitempty"` // of the partition's values; only earlier releases read them
-	Files  []made   `json:"files"`
+	Schema int    `json:"schema"`
+	Spec   int    `json:"spec"`
+	Files  []made `json:"files"`
 	// Table is the UUID of the table, and Columns the schema of the files. Older transactions have neither.
 	Table   string `json:"table,omitempty"`
 	Columns string `json:"columns,omitempty"`
@@ -99,7 +98,7 @@ func planOf(rows *schema.Schema, m *metadata) (*plan, error) {
 		if !by.takes(by.source) {
 			return nil, fmt.Errorf("%w: the partition transform %s is not supported for a column of type %s", connector.ErrPermanent, f.Transform, by.source)
 		}
-		p.parts, p.of.Types = append(p.parts, by), append(p.of.Types, by.result(by.source).String())
+		p.parts = append(p.parts, by)
 	}
 	return p, nil
 }

@@ -118,18 +118,17 @@ func (all storedPrograms) pathTo(t *storedProgram, sql, database string) string 
 // checkIndirect handles DML in statement format whose target is not the table.
 func (r *tableReader) checkIndirect(ctx context.Context, sql, database string) error {
 	const logged, fix = "the binlog contains %.200q in statement format", "set binlog_format = 'ROW' in all sessions"
-	if l := r.log; l.Shared { // the sources of earlier releases keep running
-		if l.programs == nil {
-			if err := l.withConnection(ctx, func(c *conn) (err error) {
-				l.programs, err = readStoredPrograms(ctx, c)
-				return l.server.explain(err)
-			}); err != nil {
-				return err
-			}
+	l := r.log
+	if l.programs == nil {
+		if err := l.withConnection(ctx, func(c *conn) (err error) {
+			l.programs, err = readStoredPrograms(ctx, c)
+			return l.server.explain(err)
+		}); err != nil {
+			return err
 		}
-		if via := l.programs.pathTo(&storedProgram{schema: r.table.schema, name: r.table.bare}, sql, database); via != "" {
-			return r.unlogged(fmt.Sprintf(logged+", which can change table %s through %s, a view, function or table with a trigger (%s)", sql, r.table.name, quote(via), fix))
-		}
+	}
+	if via := l.programs.pathTo(&storedProgram{schema: r.table.schema, name: r.table.bare}, sql, database); via != "" {
+		return r.unlogged(fmt.Sprintf(logged+", which can change table %s through %s, a view, function or table with a trigger (%s)", sql, r.table.name, quote(via), fix))
 	}
 	if r.Pending.Warning == "" { // a program may be hidden, or have been dropped since
 		r.Pending.Warning = fmt.Sprintf(logged+"; if it changed table %s through a view, trigger or function, the results keep the previous rows; %s", sql, r.table.name, fix)

@@ -20,8 +20,8 @@ type Preview struct {
 // Before implements planner.Revised.
 func (p Preview) Before() *jobgraph.Graph { return p.Graph }
 
-// SharesLogs implements planner.LogSharing.
-func (p Preview) SharesLogs() (*jobgraph.Graph, bool) { return p.Graph, true }
+// Positioned implements planner.LogSharing.
+func (p Preview) Positioned() *jobgraph.Graph { return p.Graph }
 
 // Choose returns the route. Its arguments are the fields of a migrate.Pipeline.
 func (p Preview) Choose(text []byte, compiled *pipelinespec.Pipeline) (migrate.Choice, error) {

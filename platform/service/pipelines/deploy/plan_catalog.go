@@ -29,9 +29,9 @@ type world struct {
 	options    planOptions
 }
 
-// SharesLogs implements planner.LogSharing.
-func (w *world) SharesLogs() (*jobgraph.Graph, bool) {
-	return cmp.Or(w.definition.oldGraph, w.definition.replaced), true
+// Positioned implements planner.LogSharing.
+func (w *world) Positioned() *jobgraph.Graph {
+	return cmp.Or(w.definition.oldGraph, w.definition.replaced)
 }
 
 // Before implements planner.Revised.
