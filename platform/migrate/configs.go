@@ -8,12 +8,15 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/fileaggregate"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/filejoin"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/physical"
@@ -107,6 +110,32 @@ func upgradeOperator(n *physical.Node, ofSQLVersion1 bool) (err error) {
 		if calls, widened := widenSums(n, c.Calls); ofSQLVersion1 && widened {
 			c.Calls = calls
 			return replanWidened(n, c)
+		}
+	}
+	return err
+}
+
+// keepEmptyAggregates gives a global aggregate a row while its input is empty, wherever today's planner does. The second planner
+// has omitted that row only in views, and where its reader does not need it.
+func keepEmptyAggregates(plan *physical.Plan, version planVersion) (err error) {
+	readers := readersOf(plan)
+	for _, n := range plan.Nodes {
+		c, ok := n.Config.(groupagg.Config)
+		if !ok || c.Hidden != 1 || len(firstKey(n.Stored)) != 1 || c.Always || c.AtEnd || c.Closes != "" {
+			continue
+		}
+		isCalc := ofKind(calc.Kind)
+		throughCalcs := func(from *physical.Node) []*physical.Node {
+			if from == n || isCalc(from) {
+				return readers[from]
+			}
+			return nil
+		}
+		c.Always = reaches(n, throughCalcs, func(reader *physical.Node) bool {
+			return reader.Kind == view.Kind || version == version1 && !isCalc(reader) && reader.Kind != sink.Kind
+		})
+		if c.Always && err == nil {
+			n.Stored.Config, err = json.Marshal(c)
 		}
 	}
 	return err

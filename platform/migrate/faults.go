@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -34,14 +35,18 @@ func (e *FaultError) Unwrap() error { return connector.ErrPermanent }
 func Faults(g *jobgraph.Graph) error {
 	var causes []string
 	for _, o := range g.Operators() {
-		if o.Fault != nil {
+		switch {
+		case o.Fault == nil:
+		case o.Kind == source.Kind: // a fault of the script
+			causes = append(causes, o.Fault.Cause)
+		default:
 			causes = append(causes, fmt.Sprintf("in %s, %s", physical.Title(o), o.Fault.Cause))
 		}
 	}
 	if causes == nil {
 		return nil
 	}
-	return &FaultError{causes}
+	return &FaultError{slices.Compact(causes)}
 }
 
 // operator is a node with the readers of all nodes of its plan.
@@ -50,10 +55,7 @@ type operator struct {
 	readers map[*physical.Node][]*physical.Node
 }
 
-func markFaults(plan *physical.Plan, version planVersion) {
-	if !plan.Graph.SQL {
-		return
-	}
+func readersOf(plan *physical.Plan) map[*physical.Node][]*physical.Node {
 	readers := map[*physical.Node][]*physical.Node{}
 	for _, n := range plan.Nodes {
 		for _, from := range n.Producers {
@@ -62,6 +64,11 @@ func markFaults(plan *physical.Plan, version planVersion) {
 			}
 		}
 	}
+	return readers
+}
+
+func markFaults(plan *physical.Plan, version planVersion) {
+	readers := readersOf(plan)
 	for _, n := range plan.Nodes {
 		for _, f := range knownFaults {
 			if n.Stored.Fault == nil && version < f.fixedIn && f.affects(operator{n, readers}) {

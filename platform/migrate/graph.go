@@ -86,7 +86,10 @@ func (f *formerGraph) upgrade() error {
 		if slices.ContainsFunc(plan.Nodes, retractsLongKeys) {
 			g.KeyLimit = state.NarrowKeyBytes
 		}
-		markFaults(plan, version)
+		if g.SQL {
+			markFaults(plan, version)
+			return keepEmptyAggregates(plan, version)
+		}
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ var knownFaults = []struct {
 	{version3, retractsCorrectedCall, jobgraph.Fault{Cause: "a function has been corrected for NaN, signed zeros or large numbers, and would not retract its earlier results", Unretractable: true}},
 	{version2, retractsVariance, jobgraph.Fault{Cause: "variances are now more accurate, and would not retract their earlier results", Unretractable: true}},
 	{version2, substitutesNull, jobgraph.Fault{Cause: "LAG and LEAD also substitute their default for a NULL value", Unretractable: true}},
-	{version2, retracts(changedAfterVersion1), jobgraph.Fault{Cause: "a function that formats or parses text has been corrected, and would not retract its earlier results", Unretractable: true}},
+	{version2, retracts(changedAfterVersion1), jobgraph.Fault{Cause: "a function for text or dates has been corrected, and would not retract its earlier results", Unretractable: true}},
 	{version2, func(o operator) bool { return o.hasCall(losesPrecision) }, jobgraph.Fault{Cause: "an implicit cast rounds or truncates a value, or drops fractional seconds"}},
 	{version2, ignoresSeparator, jobgraph.Fault{Cause: "LISTAGG with OVER ignores its separator"}},
 	{version3, hasReluctantStar, jobgraph.Fault{Cause: "the pattern quantifier * is reluctant, like *?"}},
@@ -49,6 +49,7 @@ var knownFaults = []struct {
 	{version3, joinsAfterWindowedOver, jobgraph.Fault{Cause: "a join on the event time loses rows that an OVER window has held back"}},
 	{version3, ignoresSessionLateness, jobgraph.Fault{Cause: "late rows do not extend or merge sessions, despite the allowed lateness"}},
 	{version3, expiresRowsOfTable, jobgraph.Fault{Cause: "the state TTL applies to the rows of an upsert or CDC table, so their updates leave wrong results"}},
+	{version2, joinsByFloat, jobgraph.Fault{Cause: "NaN matches NaN in a join"}},
 	{version2, hasNarrowSum, jobgraph.Fault{Cause: "AVG of BIGINT and sums of wide decimals can wrap around"}},
 	{version2, matchesOutdatedVersions, jobgraph.Fault{Cause: "a temporal join can match outdated versions"}},
 	{version2, followsFullWindowJoin, jobgraph.Fault{Cause: "after a FULL window join, the rows without a left match are dropped as late"}},
@@ -63,10 +64,7 @@ func (o operator) calls() []aggfunc.Call {
 }
 
 func retractsCorrectedCall(o operator) bool {
-	if slices.ContainsFunc(o.calls(), func(c aggfunc.Call) bool {
-		at := o.Input(0).Schema.Index(c.Column)
-		return c.Fn == "PERCENTILE" && at >= 0 && isFloat(o.Input(0).Schema.Fields[at])
-	}) {
+	if slices.ContainsFunc(o.calls(), func(c aggfunc.Call) bool { return c.Fn == "PERCENTILE" && o.isFloatInput(c.Column) }) {
 		return o.retractsByValue()
 	}
 	return retracts(isCorrected)(o)
@@ -74,7 +72,7 @@ func retractsCorrectedCall(o operator) bool {
 
 var pathFilter = lazyregexp.New(`[\[,]\s*\?`)
 
-// isCorrected ignores the casts to DECIMAL and from BIGINT, which differ only for more than 38 and 15 digits.
+// isCorrected ignores the casts of strings to DECIMAL, which differ only for more than 38 digits.
 func isCorrected(n *expr.Node) bool {
 	has := func(arg int, matches func(sqltype.Kind) bool) bool {
 		return arg < len(n.Args) && n.Args[arg].Type.Contains(matches)
@@ -92,8 +90,8 @@ func isCorrected(n *expr.Node) bool {
 		return len(n.Args) > 1 && pathFilter.MatchString(n.Args[1].Value.Text)
 	case "ARRAY_SLICE": // an end before the array selected the first element
 		return len(n.Args) == 3 && (n.Args[2].Op != expr.OpConstant || n.Args[2].Value.Int < -1)
-	default: // a cast dropped the sign of "-0.0"
-		return n.IsCast() && has(0, sqltype.Kind.Text) && n.Type.Kind.Approximate()
+	default: // a cast dropped the sign of "-0.0", or rounded twice
+		return n.IsCast() && (has(0, sqltype.Kind.Text) && n.Type.Kind.Approximate() || n.Args[0].Type.Kind == sqltype.BigInt && n.Type.Kind == sqltype.Float)
 	}
 }
 
@@ -117,6 +115,15 @@ func hasReluctantStar(o operator) bool {
 
 func isFloat(f schema.Field) bool {
 	return f.Type.Kind == schema.Float32 || f.Type.Kind == schema.Float64
+}
+
+func (o operator) isFloatInput(column string) bool {
+	at := o.Input(0).Schema.Index(column)
+	return at >= 0 && isFloat(o.Input(0).Schema.Fields[at])
+}
+
+func joinsByFloat(o operator) bool {
+	return ofKind(equijoin.Kind, equijoin.IntervalKind)(o.Node) && slices.ContainsFunc(firstKey(o.Stored), o.isFloatInput)
 }
 
 func alternatesZeros(o operator) bool {

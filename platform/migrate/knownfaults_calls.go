@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
@@ -47,11 +48,18 @@ func retracts(matches func(*expr.Node) bool) func(operator) bool {
 	}
 }
 
+// correctedPattern matches the parts of a regular expression that have treated line terminators or Unicode classes differently.
+var correctedPattern = lazyregexp.New(`(^|[^\\])[.$]|\\[bsSvpP]|\(\?U`)
+
 // changedAfterVersion1 matches the calls whose results for ordinary arguments have changed in 0.3.
 func changedAfterVersion1(n *expr.Node) bool {
 	switch n.Name {
 	case "PRINTF", "REGEXP_EXTRACT_ALL", "CONVERT_TZ":
 		return true
+	case "REGEXP", "REGEXP_EXTRACT", "REGEXP_REPLACE", "REGEXP_COUNT", "REGEXP_INSTR", "REGEXP_SUBSTR":
+		return len(n.Args) > 1 && (n.Args[1].Op != expr.OpConstant || correctedPattern.MatchString(n.Args[1].Value.Text))
+	case "TIMESTAMPDIFF": // if it is negative
+		return slices.Contains([]string{"MONTH", "QUARTER", "YEAR"}, n.Args[0].Value.Text)
 	case "TO_DATE", "TO_TIMESTAMP", "UNIX_TIMESTAMP", "TO_TIMESTAMP_LTZ": // with a pattern
 		return len(n.Args) > 1 && n.Args[1].Type.Kind.Text()
 	}

@@ -51,7 +51,8 @@ type Choice struct {
 	Reason error
 }
 
-// Choose returns the first route that applies to a pipeline. Its errors are those of Continues.
+// Choose returns the first route that applies to a pipeline. It marks the graph if the script reveals a wrong result. Its errors are
+// those of Continues.
 func Choose(p Pipeline) (Choice, error) {
 	c := Choice{Route: Recompile, Reason: &ChangeError{"its text is no longer valid"}}
 	if p.Compiled != nil {
@@ -59,6 +60,9 @@ func Choose(p Pipeline) (Choice, error) {
 		if c.Reason = p.Continues(c.Plan); !errors.As(c.Reason, new(*ChangeError)) {
 			return c, c.Reason
 		}
+	}
+	if Faults(p.Graph) == nil {
+		markScriptFaults(p)
 	}
 	if faults := Faults(p.Graph); faults != nil {
 		if p.Compiled != nil && !hasSinks(p.Graph) {

@@ -70,6 +70,9 @@ func migratedScripts(setting string) map[string]string {
 		"kept": orders + topicTable("names", "k INT, name STRING") +
 			"CREATE MATERIALIZED VIEW joined AS SELECT name, COUNT(*) AS n, MAX(v) AS top FROM orders o, names n WHERE o.k = n.k AND f > 1 GROUP BY name;",
 		"backfilled": history + "CREATE MATERIALIZED VIEW lags AS " + previousValues + ";",
+		"rejected":   history + "CREATE MATERIALIZED VIEW counts AS SELECT a.p, COUNT(b.*) AS n FROM history a LEFT JOIN history b ON a.v = b.v GROUP BY a.p;",
+		"marked":     history + "CREATE MATERIALIZED VIEW matches AS SELECT h.p, l.n FROM history h, LATERAL (SELECT COUNT(*) AS n FROM history i WHERE i.v = h.v) l;",
+		"empty":      history + "CREATE MATERIALIZED VIEW negative AS SELECT COUNT(*) AS n FROM history WHERE p < 0;",
 		"stopped": history + strings.Replace(topicTable("previous", "k INT, v BIGINT, previous BIGINT"), "'json'", "'changelog-json'", 1) +
 			"INSERT INTO previous " + previousValues + ";\n" +
 			"CREATE MATERIALIZED VIEW seen AS SELECT COUNT(*) AS n FROM history;",
@@ -87,8 +90,10 @@ func (s *site) applyMigrated(setting string) {
 		s.weir("", "topic", "create", topic, "--partitions", "1")
 	}
 	s.weir(migratedFile, "pipeline", "apply", "-")
-	for _, script := range migratedScripts(setting) {
-		s.weir(script, "pipeline", "apply", "-")
+	for name, script := range migratedScripts(setting) {
+		if _, err := s.try(script, "pipeline", "apply", "-"); (err != nil) != (name == "rejected" && s.Binary == today(s.t)) {
+			s.t.Fatalf("pipeline %s: %v", name, err)
+		}
 	}
 }
 
@@ -122,7 +127,7 @@ func leaveMigrated(t *testing.T, commit string) *site {
 	s.applyMigrated(setting)
 	s.weir("", "sql", "-e", "CREATE TABLE stored (s STRING) WITH ('connector' = 'file', 'path' = 'in/', 'format' = 'csv', 'watch' = '1 s', 'settle' = '5 s')")
 	s.feedMigrated(0)
-	for name, records := range map[string]uint64{"file": 180, "recompiled": 150, "kept": 180, "backfilled": 10, "stopped": 10} {
+	for name, records := range map[string]uint64{"file": 180, "recompiled": 150, "kept": 180, "backfilled": 10, "rejected": 10, "marked": 10, "empty": 10, "stopped": 10} {
 		s.await("pipeline "+name+" to read its input", func() (bool, string) {
 			status, err := s.client.Status(t.Context(), name)
 			return status.GetRecordsIn() >= records, fmt.Sprint(status, err)
@@ -154,7 +159,7 @@ func (s *site) migratedResults() map[string]int {
 			rows[topic+string(change.Data)] += map[byte]int{'+': 1, '-': -1}[change.Op[0]]
 		}
 	}
-	for _, view := range []string{"sums", "joined", "lags"} {
+	for _, view := range []string{"sums", "joined", "lags", "matches", "negative"} {
 		out, _ := s.try("", "sql", "-o", "json", "-e", "SELECT * FROM "+view) // a failure leaves the rows out
 		for _, row := range strings.Fields(out) {
 			rows[view+row]++
@@ -181,11 +186,21 @@ func (s *site) equals(reference *site, round int) {
 	})
 }
 
+// serveUntil runs today's server until it is killed at a failpoint.
+func (s *site) serveUntil(place string) {
+	s.serve(today(s.t), failpoint.EnvVar+"="+place+":1:kill")
+	select {
+	case <-s.process.Ended():
+	case <-within(s.t, patience).Done():
+		s.t.Fatalf("the server does not reach %s", place)
+	}
+}
+
 // finishMigrated upgrades a data directory with a kill at a failpoint, and compares it with an uninterrupted run.
 func finishMigrated(t *testing.T, s *site, place string) {
 	s.Binary = today(t)
 	routes := strings.Join(strings.Fields(s.weir("", "upgrade", "check", filepath.Join(s.Dir, "all.backup"))), " ")
-	for _, want := range []string{"file recompile", "recompiled recompile", "kept keep", "backfilled backfill", "stopped stop"} {
+	for _, want := range []string{"file recompile", "recompiled recompile", "kept keep", "backfilled backfill", "marked backfill", "rejected stop", "stopped stop"} {
 		if !strings.Contains(routes, "default "+want) {
 			t.Errorf("weir upgrade check does not list %q: %s", want, routes)
 		}
@@ -194,12 +209,7 @@ func finishMigrated(t *testing.T, s *site, place string) {
 	reference.serve(today(t))
 	reference.applyMigrated("")
 	reference.feedMigrated(0)
-	s.serve(today(t), failpoint.EnvVar+"="+place+":1:kill")
-	select {
-	case <-s.process.Ended():
-	case <-within(t, patience).Done():
-		t.Fatalf("the server does not reach %s", place)
-	}
+	s.serveUntil(place)
 	s.serve(today(t))
 	round := 0
 	advance := func() {
@@ -219,6 +229,7 @@ func finishMigrated(t *testing.T, s *site, place string) {
 	s.weir("-- A comment does not cost the state.\n"+migratedScripts("")["kept"], "pipeline", "apply", "-")
 	advance()
 
+	s.state("rejected", "failed")
 	s.state("stopped", "failed")
 	s.answers("SELECT * FROM seen", `{"n":10}`)
 	const cause = "LAG and LEAD also substitute their default"

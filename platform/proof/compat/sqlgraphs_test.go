@@ -120,7 +120,7 @@ func TestReleasedSQLGraphsMigrate(t *testing.T) {
 			}
 		}
 		t.Log(counts)
-		if wrong := counts[migrate.Stop] + counts[migrate.Backfill]; *listRoutes && wrong*50 > len(queries) {
+		if wrong := counts[migrate.Stop] + counts[migrate.Backfill]; *listRoutes && wrong*25 > len(queries) {
 			t.Errorf("%d of %d pipelines would not continue", wrong, len(queries))
 		}
 	})

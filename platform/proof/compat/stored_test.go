@@ -6,6 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/store/embednats"
 )
 
 var store = flag.Bool("store", false, "with TestRegenerateStoredData, regenerate testdata/stored with the first release")
@@ -95,6 +100,41 @@ func TestAStoredDataDirectoryResumesExactlyOnce(t *testing.T) {
 	}
 	s.letter()
 	s.repeat(sums(), n.Savepoint)
+}
+
+func TestAStoredDataDirectoryIsMigratedWithoutItsInput(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.unpack()
+	s.expire("orders", "numbers", "baskets", "prices")
+	for _, place := range []string{failpoint.StateConverted, failpoint.MigrationPlanned} {
+		s.serveUntil(place)
+	}
+	s.serve(today(t))
+	for _, p := range []*part{totals(), sums(), priced()} {
+		s.shows(p, opened, pending)
+		s.weir("", "pipeline", "rescale", p.name, "--parallelism", "3")
+		s.weir("", "pipeline", "rollback", p.name, "1")
+		s.feed(p, later)
+		s.shows(p, opened, later)
+	}
+}
+
+// expire removes all records of some topics while the server is stopped.
+func (s *site) expire(topics ...string) {
+	server, err := embednats.Start(s.t.Context(), embednats.Options{DataDir: filepath.Join(s.DataDir(), "nats")})
+	must(s.t, err)
+	defer server.Close()
+	nc, err := server.Connect("test")
+	must(s.t, err)
+	defer nc.Close()
+	js, err := jetstream.New(nc)
+	must(s.t, err)
+	for _, topic := range topics {
+		stream, err := js.Stream(within(s.t, patience), "WEIR_default+"+topic)
+		must(s.t, err)
+		must(s.t, stream.Purge(within(s.t, patience)))
+	}
 }
 
 // repeat restarts a part from a savepoint that was taken after its first stage, so all later input is processed again.

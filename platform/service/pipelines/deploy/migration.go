@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -114,7 +115,7 @@ func (m *migration) attempt(ctx context.Context, uid string) time.Time {
 	uses, err := m.UsesOf(ctx, p)
 	switch {
 	case err != nil:
-	case !uses.Former:
+	case !uses.Former && uses.Faults == nil:
 		return time.Time{}
 	case !isSettled(state, p, uses):
 		return time.Now()
@@ -143,6 +144,8 @@ func isSettled(state *catalog.State, p *catalog.Pipeline, uses pipelines.Uses) b
 func (s *Service) migrate(ctx context.Context, p *catalog.Pipeline, backfills bool) error {
 	d, err := s.resolveRevision(ctx, p, &p.Current)
 	switch {
+	case d != nil && migrate.Faults(d.same) != nil && migrate.Faults(d.oldGraph) == nil:
+		return s.commitFaults(ctx, d)
 	case errors.As(err, new(*pipelines.ProblemsError)):
 		return fmt.Errorf("%w: %w", errNoPlan, err)
 	case err != nil:
@@ -168,6 +171,23 @@ func (s *Service) migrate(ctx context.Context, p *catalog.Pipeline, backfills bo
 		s.Options.Log.Info("migrated a pipeline of an earlier release", "pipeline", catalog.Key(p.Namespace, p.Name), "route", d.migration.Route)
 	}
 	return err
+}
+
+// commitFaults stores the graph with the wrong results that only its script has revealed, so that it no longer runs.
+func (s *Service) commitFaults(ctx context.Context, d *definition) error {
+	marked, err := encodeGraph(d.same)
+	if err != nil {
+		return err
+	}
+	s.Naming().Lock()
+	defer s.Naming().Unlock()
+	if err := errors.Join(s.PutObject(ctx, objects.Graph(marked.digest), marked.encoded), s.PutObject(ctx, objects.File(d.spec), d.text)); err != nil {
+		return err
+	}
+	c := &catalog.ApplyPipeline{At: s.Now(), Namespace: d.namespace, Name: d.old.Name, Expect: d.old.Current.Number, Revision: d.old.Current, By: migrationAuthor, Migrates: true}
+	c.Revision.Graph, c.Revision.Spec = marked.digest, d.spec
+	_, err = s.Options.Node.Propose(ctx, c)
+	return s.moved(d.old, err)
 }
 
 // migrateByBackfill recomputes the views of a pipeline with a known wrong result.

@@ -1,0 +1,228 @@
+package migrate
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// scriptFaults lists the wrong results of earlier planners that only the script reveals. They apply if the operators would be
+// kept, so their tests may be broad.
+var scriptFaults = []struct {
+	fixedIn planVersion
+	affects func(*script) bool
+	cause   string
+}{
+	{version2, (*script).hasRejectedQuery, "a query is no longer accepted, because its result can be wrong"},
+	{version2, (*script).hasConditionalSubquery, "a subquery within CASE or OR is evaluated for all rows"},
+	{version2, inSubquery(limitsMatches), "a correlated subquery with LIMIT treats NULL keys as equal"},
+	{version2, (*script).hasLateralAggregate, "an aggregate in a LATERAL subquery has no row if no rows match"},
+	{version2, (*script).comparesRows, "<> between rows with NULL differs from standard SQL"},
+	{version2, (*script).quantifiesFloats, "a comparison with ALL or ANY mishandles NaN"},
+	{version2, (*script).joinsNullsByInterval, "an interval join treats IS NOT DISTINCT FROM as ="},
+	{version2, (*script).repeatsRandomCall, "a non-deterministic call has several values for one row"},
+	{version2, (*script).looksUpCompositeKey, "a Redis or Elasticsearch lookup builds its key in the order of ON"},
+	{version2, (*script).ignoresFileKey, "the primary key of a file table does not apply to its changelog"},
+	{version3, inSubquery(hasGroupingSets), "grouping sets in a correlated subquery return wrong rows"},
+	{version3, introduces(expr.CollationKey, expr.CollationFold), "strings are compared without the collation of their database"},
+	{version3, introduces(`"time_zone":`), "MySQL's server time zone is ignored"},
+	{version3, (*script).missesIdleSubquery, "a subquery with time bounds returns NULL or 0 if an input becomes idle"},
+}
+
+// script is a stored script with the graph that an earlier release has planned for it.
+type script struct {
+	Pipeline
+	version    planVersion
+	statements []syntax.Statement
+	queries    []*syntax.Query
+}
+
+// markScriptFaults marks the sources of a graph, because the fault can affect any result.
+func markScriptFaults(p Pipeline) {
+	if !IsFormer(p.Graph) || !p.Graph.KeptOperators {
+		return
+	}
+	s := &script{Pipeline: p, version: version1}
+	for _, o := range p.Graph.Operators() {
+		if o.Label != "" { // the first planner had no labels
+			s.version = version2
+		}
+	}
+	s.statements, _ = syntax.Parse(s.text())
+	for _, statement := range s.statements {
+		switch statement := statement.(type) {
+		case *syntax.Insert:
+			s.queries = append(s.queries, statement.Query)
+		case *syntax.Show:
+			s.queries = append(s.queries, statement.Query)
+		case *syntax.CreateView:
+			s.queries = append(s.queries, statement.Query)
+		case *syntax.CreateTable:
+			s.queries = append(s.queries, statement.Query)
+		}
+	}
+	s.queries = slices.DeleteFunc(s.queries, func(q *syntax.Query) bool { return q == nil })
+	for _, f := range scriptFaults {
+		if s.version < f.fixedIn && f.affects(s) {
+			for o := range physical.Nodes[source.Config](p.Graph) {
+				o.Fault = &jobgraph.Fault{Cause: f.cause}
+			}
+			return
+		}
+	}
+}
+
+func (s *script) text() string { return strings.TrimPrefix(string(s.Text), "\xef\xbb\xbf") }
+
+func (s *script) hasOperator(matches func(operator) bool) bool {
+	return slices.ContainsFunc(physical.LoadPlan(s.Graph).Nodes, func(n *physical.Node) bool { return matches(operator{Node: n}) })
+}
+
+func (s *script) hasExpr(matches func(syntax.Expr) bool) bool {
+	return slices.ContainsFunc(s.queries, func(q *syntax.Query) bool { return countExprs(q, matches) > 0 })
+}
+
+// hasRejectedQuery ignores the problems of tables and settings, which do not concern results.
+func (s *script) hasRejectedQuery() bool {
+	if s.Compiled != nil {
+		return false
+	}
+	_, problems := sqlfile.Parse("", s.text(), nil)
+	if slices.ContainsFunc(problems, func(p pipelinespec.Problem) bool { return !s.isInQuery(p.Pos) }) {
+		return false // the others can be consequences
+	}
+	return len(problems) > 0
+}
+
+func (s *script) isInQuery(at pipelinespec.Pos) bool {
+	lines := strings.SplitAfter(s.text(), "\n")
+	if at.Line < 1 || at.Line > len(lines) {
+		return false
+	}
+	line := []rune(lines[at.Line-1])
+	offset := len(strings.Join(lines[:at.Line-1], "")) + len(string(line[:min(max(at.Column-1, 0), len(line))]))
+	return slices.ContainsFunc(s.queries, func(q *syntax.Query) bool { return q.At().From <= offset && offset < q.At().To })
+}
+
+func (s *script) hasConditionalSubquery() bool {
+	return s.hasExpr(func(e syntax.Expr) bool {
+		_, isCase := e.(*syntax.Case)
+		return (isCase || isCall(e, "OR")) && countExprs(e, func(part syntax.Expr) bool { return subqueryOf(part) != nil }) > 0
+	})
+}
+
+// inSubquery returns a test for the subqueries that can be correlated.
+func inSubquery(matches func(*syntax.Query) bool) func(*script) bool {
+	return func(s *script) bool {
+		return s.hasLateral(matches) || s.hasExpr(func(e syntax.Expr) bool { return subqueryOf(e) != nil && matches(subqueryOf(e)) })
+	}
+}
+
+func (s *script) hasLateral(matches func(*syntax.Query) bool) (found bool) {
+	for _, q := range s.queries {
+		syntax.Visitor{Table: func(t *syntax.Table) bool {
+			sub, ok := (*t).(*syntax.TableQuery)
+			found = found || ok && sub.Lateral && matches(sub.Query)
+			return true
+		}}.Walk(q)
+	}
+	return found
+}
+
+func (s *script) hasLateralAggregate() bool {
+	return s.hasLateral(func(q *syntax.Query) bool {
+		return hasSelect(q, func(selection *syntax.Select) bool {
+			return selection.Where != nil && len(selection.Group) == 0 && countExprs(selection, isAggregate) > 0
+		})
+	})
+}
+
+func (s *script) comparesRows() bool {
+	return s.hasExpr(func(e syntax.Expr) bool {
+		if !isCall(e, "<>") {
+			return false
+		}
+		row, ok := e.(*syntax.Call).Args[0].(*syntax.Items)
+		return ok && row.Kind == "ROW"
+	})
+}
+
+func (s *script) quantifiesFloats() bool {
+	return s.hasExpr(func(e syntax.Expr) bool { in, ok := e.(*syntax.In); return ok && in.By != "" }) &&
+		s.hasOperator(func(o operator) bool {
+			return slices.ContainsFunc(o.calls(), func(c aggfunc.Call) bool { return (c.Fn == "MIN" || c.Fn == "MAX") && o.isFloatInput(c.Column) })
+		})
+}
+
+func (s *script) joinsNullsByInterval() bool {
+	return s.hasExpr(func(e syntax.Expr) bool { return isCall(e, "IS NOT DISTINCT FROM") }) &&
+		s.hasOperator(func(o operator) bool { return o.Kind == equijoin.IntervalKind })
+}
+
+func (s *script) repeatsRandomCall() bool {
+	names, surplus := []string{"RAND", "RAND_INTEGER", "UUID"}, 0
+	for _, n := range physical.LoadPlan(s.Graph).Nodes {
+		operator{Node: n}.hasCall(func(call *expr.Node) bool {
+			if slices.Contains(names, call.Name) {
+				surplus++
+			}
+			return false
+		})
+	}
+	for _, q := range s.queries {
+		surplus -= countExprs(q, func(e syntax.Expr) bool { return isCall(e, names...) })
+	}
+	return surplus > 0
+}
+
+func (s *script) looksUpCompositeKey() bool {
+	return slices.ContainsFunc(s.statements, func(statement syntax.Statement) bool {
+		table, ok := statement.(*syntax.CreateTable)
+		return ok && len(table.Key) > 1 && s.looksUp(table.Name[len(table.Name)-1].Text) && slices.ContainsFunc(table.Options, func(o syntax.Option) bool {
+			return o.Key == "connector" && (o.Value == "redis" || strings.HasPrefix(o.Value, "elasticsearch") || strings.HasPrefix(o.Value, "opensearch"))
+		})
+	})
+}
+
+func (s *script) looksUp(table string) (found bool) {
+	for _, q := range s.queries {
+		syntax.Visitor{Table: func(t *syntax.Table) bool {
+			name, ok := (*t).(*syntax.TableName)
+			found = found || ok && name.AsOf != nil && name.Parts[len(name.Parts)-1].Text == table
+			return true
+		}}.Walk(q)
+	}
+	return found
+}
+
+// ignoresFileKey concerns only watched directories, because a source of other files does not outlast its run.
+func (s *script) ignoresFileKey() bool {
+	return s.Compiled != nil && slices.ContainsFunc(s.Compiled.Sources, func(from pipelinespec.Source) bool {
+		return from.File.Value != "" && from.Key.Value != "" && bytes.Contains(from.Options, []byte(`"watch":`))
+	})
+}
+
+// missesIdleSubquery excludes the first planner, whose subqueries had no time bounds.
+func (s *script) missesIdleSubquery() bool {
+	return s.version == version2 && introduces(`"immediate":true`)(s)
+}
+
+// introduces returns a test for a part of a configuration that today's plan has, and the stored graph lacks.
+func introduces(parts ...string) func(*script) bool {
+	has := func(plan any) bool {
+		encoded, _ := json.Marshal(plan) // both are stored as JSON
+		return slices.ContainsFunc(parts, func(part string) bool { return bytes.Contains(encoded, []byte(part)) })
+	}
+	return func(s *script) bool { return has(s.Compiled) && !has(s.Graph) }
+}
