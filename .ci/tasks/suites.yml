@@ -74,6 +74,13 @@ tasks:
       - test -x "$WEIR_POSTGRES17/initdb" || micromamba create --yes --quiet --prefix "$(dirname "$WEIR_POSTGRES17")" --channel conda-forge postgresql=17
       - go test ./platform/record/connector/postgres -count 1 -v -run 'PgBouncer|AfterAFailover'
 
+  test:postgres:versions:
+    desc: Test the PostgreSQL connectors with the newest supported version (requires micromamba)
+    vars: {PREFIX: /tmp/weir-postgres18} # the user postgres must be able to read it
+    cmds:
+      - test -x {{.PREFIX}}/bin/initdb || micromamba create --yes --quiet --prefix {{.PREFIX}} --channel conda-forge postgresql=18
+      - PATH={{.PREFIX}}/bin:$PATH go test ./platform/record/connector/postgres -count 1
+
   test:topologies:
     desc: 'Run mirrors with random DML, DDL, topologies and failovers (requires MariaDB and the tools of test:postgres): task test:topologies ROUNDS=20'
     deps: [test:postgres]

@@ -109,8 +109,9 @@ func (l *logReader) Recover(ctx context.Context, err error) error {
 	return err
 }
 
+// lacksPublication also matches the warning with which PostgreSQL 18 omits the changes from before a publication.
 func lacksPublication(pg *pgconn.PgError) bool {
-	return pg.Code == undefinedObject && pg.Routine == "get_publication_oid"
+	return pg.Code == undefinedObject && pg.Routine == "get_publication_oid" || pg.Routine == "LoadPublications"
 }
 
 // Cursor implements cdc.Driver.

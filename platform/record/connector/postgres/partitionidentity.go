@@ -48,6 +48,9 @@ func describeUnidentified(t *table, names []string) string {
 // protectWriters runs in the transaction that publishes the table, and returns errUnidentified if committing it would
 // make writes fail. A preview alters no table. Its private publication is limited to inserts instead.
 func (r *tableReader) protectWriters(ctx context.Context, c *pgconn.PgConn) error {
+	if err := checkGeneratedIdentity(ctx, c, r.publication, r.table); err != nil {
+		return err
+	}
 	names, err := unidentifiedPartitions(ctx, c, r.table)
 	switch {
 	case err != nil || len(names) == 0:

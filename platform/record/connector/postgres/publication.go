@@ -255,8 +255,15 @@ func setUsers(ctx context.Context, c *pgconn.PgConn, publication string, slots [
 func (s *Server) createPublication(ctx context.Context, c *pgconn.PgConn, publication, configured string, t *table, shared bool) error {
 	create := func(name string) string {
 		command := fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s", quote(name), t.name)
+		var options []string
 		if t.relation == 'p' || shared { // a partitioned table may be added later
-			command += " WITH (publish_via_partition_root = true)"
+			options = append(options, "publish_via_partition_root = true")
+		}
+		if majorVersion(c) >= publishesGeneratedFrom {
+			options = append(options, "publish_generated_columns = stored")
+		}
+		if options != nil {
+			command += " WITH (" + strings.Join(options, ", ") + ")"
 		}
 		return command
 	}

@@ -55,7 +55,7 @@ func (l *logReader) publishTogether(ctx context.Context, name string, tables []*
 		case p == nil:
 		case p.hasTable:
 			published = append(published, r)
-		case p.owned && strings.HasPrefix(p.comment, usersPrefix) && r.table.relation == 'r' && !r.table.isPartition:
+		case p.owned && strings.HasPrefix(p.comment, usersPrefix) && r.table.relation == 'r' && !r.table.isPartition && !r.table.hasGeneratedColumns():
 			missing = append(missing, r)
 		}
 	}

@@ -152,7 +152,9 @@ func (s *Server) slotFault(slot string, err error) error {
 
 // standing returns the position of an existing slot. The server no longer retains earlier WAL for it.
 func (s *Server) standing(ctx context.Context, c *pgconn.PgConn, slot string) (lsn, error) {
-	rows, err := query(ctx, c, "SELECT confirmed_flush_lsn, restart_lsn, plugin, NULLIF(database, current_database()) FROM pg_replication_slots WHERE slot_name = $1 AND slot_type = 'logical'", slot)
+	rows, err := query(ctx, c, "SELECT confirmed_flush_lsn, restart_lsn, plugin, NULLIF(database, current_database()), "+
+		"COALESCE(to_jsonb(s) ->> 'invalidation_reason', CASE WHEN to_jsonb(s) ->> 'conflicting' = 'true' THEN 'rows_removed' END) "+
+		"FROM pg_replication_slots AS s WHERE slot_name = $1 AND slot_type = 'logical'", slot)
 	if err != nil {
 		return 0, s.explain(err)
 	}
@@ -163,6 +165,8 @@ func (s *Server) standing(ctx context.Context, c *pgconn.PgConn, slot string) (l
 		return 0, &connector.DataLost{Split: slot, Reason: fmt.Sprintf("the replication slot belongs to database %q, but the source now connects to database %q", rows[0][3], s.Database)}
 	case rows[0][1] == nil:
 		return 0, &connector.DataLost{Split: slot, Reason: "the server has removed WAL that the replication slot requires (max_slot_wal_keep_size)"}
+	case rows[0][4] != nil:
+		return 0, &connector.DataLost{Split: slot, Reason: fmt.Sprintf("the server has invalidated the replication slot (%s)", rows[0][4])}
 	case string(rows[0][2]) != "pgoutput":
 		return 0, database.Permanent(nil, "replication slot %s uses the plugin %s, expected pgoutput", slot, rows[0][2])
 	}

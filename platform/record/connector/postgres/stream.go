@@ -168,7 +168,12 @@ func (f *stream) next() (message []byte, at lsn, err error) {
 			return nil, 0, serverError(body)
 		case kind == 'c':
 			return nil, 0, io.ErrUnexpectedEOF
-		case kind != 'd' || len(body) == 0: // notices
+		case kind == 'N':
+			if pg, ok := errors.AsType[*pgconn.PgError](serverError(body)); ok && lacksPublication(pg) {
+				return nil, 0, pg
+			}
+			continue
+		case kind != 'd' || len(body) == 0:
 			continue
 		}
 		switch c := (cursor{rest: body[1:]}); body[0] {
