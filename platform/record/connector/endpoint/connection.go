@@ -71,8 +71,9 @@ func (c *connection) open(config Config, env Env, concurrency int) (err error) {
 	transport := &http.Transport{
 		DialContext: env.Dial, Proxy: env.Proxy, TLSClientConfig: tlsConfig, ForceAttemptHTTP2: true,
 		MaxIdleConnsPerHost: concurrency, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
-		// Requests share an HTTP/2 connection, so their timeouts do not close one whose peer has disappeared.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second},
+		// Requests share an HTTP/2 connection, so their timeouts do not close one whose peer has disappeared. Some servers
+		// close a connection that pings them repeatedly during a request.
+		HTTP2: &http.HTTP2Config{SendPingTimeout: max(15*time.Second, time.Duration(config.TimeoutMs)*time.Millisecond)},
 	}
 	if config.HTTP2 {
 		transport.Protocols = OnlyHTTP2()

@@ -38,7 +38,6 @@ const (
 	maxTrustedBytes    = 1 << 20  // of an answer's own word for its length, as memory taken before it is there
 	maxHeaderBytes     = 64 << 10
 	idleTimeout        = time.Minute
-	pingAfter          = time.Second // of silence on a connection of HTTP/2
 )
 
 // Config is an endpoint as a module's file describes it.
@@ -128,9 +127,9 @@ func NewThrough(c Config, through dial) (*Endpoint, error) {
 	t := &http.Transport{
 		TLSClientConfig: tlsConfig, TLSHandshakeTimeout: connect, ForceAttemptHTTP2: true, DisableCompression: true,
 		MaxConnsPerHost: connections, MaxIdleConnsPerHost: connections, IdleConnTimeout: idleTimeout, MaxResponseHeaderBytes: maxHeaderBytes,
-		// Requests share a connection of HTTP/2, so none of them ends one whose server went
-		// away without a word. A server that works may be as silent as for an answer.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: read},
+		// Requests share an HTTP/2 connection, so their timeouts do not close one whose peer has disappeared. A gRPC server
+		// closes a connection that pings it repeatedly during a call, so a ping waits as long as a call.
+		HTTP2: &http.HTTP2Config{SendPingTimeout: read, PingTimeout: read},
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			if url.socket != "" {
 				network, address = "unix", url.socket
