@@ -12,7 +12,7 @@ import (
 type Cutter struct {
 	Delimiter byte // 0 if not yet known, which accepts any common delimiter
 	Blanks    bool // spaces are allowed between a delimiter and a quote
-	End       byte // the line ending: '\n', or '\r' in classic Mac OS files
+	End       byte // the line ending: '\n', or '\r' in classic Mac OS files, to which other programs can have added '\n'
 
 	at     int // earlier bytes need not be scanned again
 	open   int // 1-based offset of the unclosed quote; 0 if there is none
@@ -63,7 +63,7 @@ func (c *Cutter) Stop(text []byte) int {
 	if c.open == 0 {
 		return 0
 	}
-	if i := bytes.IndexByte(text[c.open:], c.End); i >= 0 && c.open+i < c.at {
+	if i := c.indexEnd(text[c.open:]); i >= 0 && c.open+i < c.at {
 		return c.found(c.open + i + 1)
 	}
 	return 0
@@ -81,7 +81,7 @@ func (c *Cutter) lineEnd(text []byte) int {
 	}
 	c.line = 0
 	if from := max(c.at, c.looked); from < len(text) {
-		if i := bytes.IndexByte(text[from:], c.End); i >= 0 {
+		if i := c.indexEnd(text[from:]); i >= 0 {
 			c.line = from + i + 1
 			c.looked = c.line
 			return c.line
@@ -89,6 +89,13 @@ func (c *Cutter) lineEnd(text []byte) int {
 		c.looked = len(text)
 	}
 	return len(text)
+}
+
+func (c *Cutter) indexEnd(text []byte) int {
+	if c.End == '\r' {
+		return bytes.IndexAny(text, "\r\n")
+	}
+	return bytes.IndexByte(text, c.End)
 }
 
 // opens reports whether a quote is the first character of a field.
@@ -126,7 +133,7 @@ func (c *Cutter) closing(text []byte, last bool) (closed, more bool) {
 		switch next := text[i+1]; {
 		case next == '"':
 			c.at = i + 2
-		case next == c.End || next == '\r' || c.separates(next):
+		case next == '\n' || next == '\r' || c.separates(next):
 			c.at = i + 1
 			return true, false
 		default:

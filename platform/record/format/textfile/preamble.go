@@ -37,6 +37,9 @@ func (r *Reader) Begin() error {
 	return nil
 }
 
+// sampledLines is the number of line endings that decide which kind a file has.
+const sampledLines = 16
+
 // headBytes is how much of a file is inspected to detect its format.
 const headBytes = 64 << 10
 
@@ -44,15 +47,17 @@ const headBytes = 64 << 10
 func (r *Reader) findLineEnd() error {
 	for {
 		head := r.buf[r.start:r.end]
-		switch {
-		case r.ends(head, '\n'):
+		switch feeds := r.lineEnds(head, '\n'); {
+		case feeds != nil && r.o.Format == "csv" && len(r.lineEnds(bytes.TrimRight(head[:feeds[0]], "\r"), '\r')) >= len(feeds):
+			r.lineEnd = '\r' // an editor has added the line feed
+		case feeds != nil:
 			r.lineEnd = '\n'
 		case !r.ended && (len(head) < headBytes || r.mayContinueFirstLine(head)):
 			if err := r.fill(); err != nil {
 				return err
 			}
 			continue
-		case r.ends(head, '\r'):
+		case r.lineEnds(head, '\r') != nil:
 			r.lineEnd = '\r'
 		default:
 			r.lineEnd = '\n'
@@ -73,24 +78,23 @@ func (r *Reader) mayContinueFirstLine(head []byte) bool {
 	return first == len(head)-1 || first >= 0 && r.o.Format == "raw" && len(head) < r.limit
 }
 
-// ends reports whether the byte sign ends a line in text. In CSV it can also occur inside quoted fields. The delimiter is
+// lineEnds returns the offsets at which a byte ends a line. In CSV it can also occur inside quoted fields. The delimiter is
 // not known yet, but a quote after a letter or a digit, as in 5", cannot open a field.
-func (r *Reader) ends(text []byte, sign byte) bool {
-	if r.o.Format != "csv" {
-		return bytes.IndexByte(text, sign) >= 0
-	}
+func (r *Reader) lineEnds(text []byte, sign byte) (offsets []int) {
 	quoted, inWord := false, false
-	for _, c := range text {
+	for i, c := range text {
 		switch {
 		case c == sign && !quoted:
-			return true
-		case c == '"' && (quoted || !inWord):
+			if offsets, inWord = append(offsets, i), false; len(offsets) == sampledLines {
+				return offsets
+			}
+		case c == '"' && r.o.Format == "csv" && (quoted || !inWord):
 			quoted, inWord = !quoted, false
 		case c != '"':
 			inWord = c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z'
 		}
 	}
-	return false
+	return offsets
 }
 
 // peek returns the first record without consuming it, or io.EOF if there is none.

@@ -173,7 +173,7 @@ func (r *Reader) value(text []byte) []byte {
 		return bytes.TrimSuffix(text, []byte{'\r'})
 	}
 	if !terminated {
-		text = bytes.TrimSuffix(text, []byte(dosEOF))
+		text = bytes.TrimSuffix(bytes.TrimSuffix(text, []byte(dosEOF)), []byte{'\n'})
 	}
 	return bytes.TrimRight(text, "\r")
 }

@@ -108,6 +108,8 @@ func TestCommonFileVariantsAreRead(t *testing.T) {
 		{"rows without the last line end", "csv", strings.TrimSuffix(csv, "\n"), rows},
 		{"rows with semicolons", "csv", strings.ReplaceAll(csv, ",", ";"), []string{"2:1;Ada;5", "3:2;Zoë;"}},
 		{"rows below a line for Excel", "csv", "sep=;\r\nid;name;size\r\n1;A,B;5\r\n", []string{"3:1;A,B;5"}},
+		{"rows with line ends of old Macs, and a final line feed", "csv", strings.TrimSuffix(mac(csv), "\r") + "\n", rows},
+		{"rows with line ends of old Macs, and an appended row", "csv", "id,name,size\r1,a,5\r2,b,\"6\"\n3,c,7\n", []string{"2:1,a,5", `3:2,b,"6"`, "4:3,c,7"}},
 		{"rows with line ends of old Macs, and others within a field", "csv", "id,name,size\r1,\"a\nb\",5\r2,Zoë,\r", []string{"2:1,\"a\nb\",5", "3:2,Zoë,"}},
 		{"empty rows", "csv", "\nid,name,size\n\n1,Ada,5\n  \n\n", []string{"4:1,Ada,5"}},
 		{"a line end in quotes", "csv", "id,name,size\n1,\"a\nb\",\n2,c,\n", []string{"2:1,\"a\nb\",", "4:2,c,"}},
