@@ -28,3 +28,16 @@ func TestHintsSetTheStateTTL(t *testing.T) {
 		}
 	}
 }
+
+func TestAHintWithoutAnEffectIsRejected(t *testing.T) {
+	for _, query := range []string{
+		"id FROM orders",
+		"id FROM orders QUALIFY ROW_NUMBER() OVER (PARTITION BY price ORDER BY id) = 1",
+		"DISTINCT price FROM orders",
+	} {
+		_, problems := sqlfile.Parse("test", orders+"SELECT /*+ STATE_TTL('orders' = '1 d') */ "+query, nil)
+		if len(problems) != 1 || !strings.Contains(problems[0].Message, "has no effect") {
+			t.Errorf("%s: %v", query, problems)
+		}
+	}
+}

@@ -66,8 +66,9 @@ type Binder struct {
 	postgres      bool // see syntax.Query
 	postgresViews int  // the number of views around the query that set postgres
 	used          map[string]bool
-	numbered      map[string]int // the highest number that a name was given
-	common        []commonTable  // of WITH, the innermost last
+	numbered      map[string]int       // the highest number that a name was given
+	common        []commonTable        // of WITH, the innermost last
+	appliedTTLs   map[syntax.Span]bool // the entries of STATE_TTL hints that have had an effect
 	// selecting is the query whose FROM clause is being bound.
 	selecting  *syntax.Select
 	depth      int                          // the nesting depth of queries

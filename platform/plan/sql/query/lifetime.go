@@ -38,12 +38,25 @@ func (b *Binder) lifetime(s *syntax.Select, t syntax.Table) int64 {
 		if !ok {
 			fail(o, "use a duration such as 10 s, 5 min or 24 h", "invalid duration '%s'", o.Value)
 		}
-		if d == 0 {
+		if b.appliedTTLs == nil {
+			b.appliedTTLs = map[syntax.Span]bool{}
+		}
+		if b.appliedTTLs[o.Span] = true; d == 0 {
 			return NoTTL
 		}
 		return max(int64(d/time.Millisecond), 1)
 	}
 	return 0
+}
+
+// requireAppliedTTLs rejects a hint that the joins and the aggregation of a query have not used.
+func (b *Binder) requireAppliedTTLs(s *syntax.Select) {
+	for _, o := range s.Lifetimes {
+		if !b.appliedTTLs[o.Span] {
+			fail(o, "set table.exec.state.ttl for the script or a materialized view, or remove the hint",
+				"the STATE_TTL hint for %s has no effect, because it applies only to the inputs of a regular join or an aggregation", o.Key)
+		}
+	}
 }
 
 // names reports whether a table, or any table in a join, has the given name.

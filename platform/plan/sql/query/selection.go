@@ -93,6 +93,7 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 			g.TTL = b.lifetime(s, s.From)
 		}
 	}
+	b.requireAppliedTTLs(s)
 	for i := range x.singles {
 		in = b.withSingle(in, &x.singles[i])
 	}
