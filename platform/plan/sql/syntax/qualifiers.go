@@ -13,8 +13,8 @@ type Namespaces struct {
 }
 
 // CheckQualifiers returns an error for the first table name whose qualifier cannot be ignored, because it names another
-// namespace, starts the name of a topic, or distinguishes two tables. Other qualifiers are accepted, so that scripts written
-// for Flink's catalogs work. Syntax errors are left to Parse.
+// namespace, starts the name of a topic, distinguishes two tables, or is only in the destination of an INSERT. Others are accepted,
+// so that scripts written for Flink's catalogs work. Syntax errors are left to Parse.
 func CheckQualifiers(script string, namespaces Namespaces) *Error {
 	if len(script) > MaxTextBytes || !strings.Contains(script, ".") {
 		return nil
@@ -76,6 +76,10 @@ func (c *qualifierCheck) add(path []Name, use tableUse) {
 	case use == created:
 		c.requireSame(c.definitions[table], path)
 		c.definitions[table] = path
+	case use == written && c.err == nil && c.database(path) != "" && (undeclared || c.database(c.definitions[table]) == ""):
+		database := path[len(path)-2]
+		c.err = &Error{Span: database.Span, Message: "cannot write to " + dotted(path) + ": database " + database.Text + " not found",
+			Hint: "remove the qualifier to write to table " + table + ", or declare the database with CREATE DATABASE"}
 	case use == written:
 		c.target = path
 	case c.target != nil && c.target[len(c.target)-1].Text == table:
