@@ -25,10 +25,8 @@ func (t *tables) Columns(name string) ([]query.Field, bool, error) {
 	var fields []query.Field
 	var definitions []string
 	for _, c := range inferred.Columns {
-		if !c.Nested { // released programs rely on the columns of SELECT *
-			fields = append(fields, query.Field{Name: c.Name, Type: c.Type})
-			definitions = append(definitions, c.Name+" "+c.Type.Plain())
-		}
+		fields = append(fields, query.Field{Name: c.Name, Type: c.Type})
+		definitions = append(definitions, c.Name+" "+c.Type.Plain())
 	}
 	t.notes = append(t.notes, fmt.Sprintf("inferred schema of %s: (%s)", name, joined(definitions)))
 	return fields, true, nil

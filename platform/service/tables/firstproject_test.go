@@ -42,6 +42,14 @@ func TestAFirstProject(t *testing.T) {
 	wants(u.weir("sql", "-o", "csv", "-e", all), "id,city\n-1,=1+1\n2,\n3,Oslo")
 	wants(u.weir("sql", "-o", "csv", "--escape-formulas", "-e", all), "id,city\n-1,'=1+1\n2,\n3,Oslo")
 
+	u.weir("topic", "create", "logs")
+	nested := filepath.Join(dir, "nested.jsonl")
+	if err := os.WriteFile(nested, []byte(`{"id":1,"tags":["web"]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	u.weir("topic", "publish", "logs", "--file", nested)
+	wants(u.weir("sql", "-o", "csv", "-e", "SELECT * FROM logs"), "id,tags\n1,"+`"[""web""]"`)
+
 	wants(u.apply("a.yaml", "pipeline: a\nsources:\n  s: {topic: sold, format: json, columns: {id: int64, city: string}}\nsinks:\n  o: {input: s, topic: sold}\n"),
 		`column city: unknown type "string"`, "use utf8")
 	const views = `CREATE MATERIALIZED VIEW daily AS SELECT city, COUNT(*) AS n FROM sold GROUP BY city;

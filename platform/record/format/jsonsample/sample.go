@@ -27,8 +27,6 @@ type Sample struct {
 type Column struct {
 	Name string
 	Type sqltype.Type
-	// Nested is set for a column of objects or arrays, whose type is STRING.
-	Nested bool
 }
 
 // Full reports whether the sample has MaxRecords records.
@@ -126,7 +124,7 @@ func (s *Sample) Columns() ([]Column, error) {
 			}
 		default:
 		}
-		columns[i] = Column{Name: name, Type: t, Nested: s.kinds[name] == sqltype.Row}
+		columns[i] = Column{Name: name, Type: t}
 	}
 	return columns, nil
 }
