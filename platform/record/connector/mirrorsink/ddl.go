@@ -93,6 +93,9 @@ func (p *publication) policy(t *table) string {
 
 // define creates or alters a table.
 func (p *publication) define(ctx context.Context, t *table, definition *mirror.Table) (created bool, _ error) {
+	if other := p.namesake(t); other != "" {
+		return false, tableError{database.Permanent(nil, "the destination truncates the name to that of table %s; rename or exclude one of them", other)}
+	}
 	layout, err := p.reconcile(ctx, t)
 	if err != nil {
 		return false, err
@@ -115,6 +118,20 @@ func (p *publication) define(ctx context.Context, t *table, definition *mirror.T
 		}
 	}
 	return true, p.create(ctx, t, definition, types)
+}
+
+// namesake returns an existing table that the destination cannot distinguish from a new one.
+func (p *publication) namesake(t *table) string {
+	if p.dialect.StoredName == nil || t.Identity != "" {
+		return ""
+	}
+	stored := p.dialect.StoredName(t.name)
+	for name, other := range p.tables {
+		if other != t && other.Identity != "" && p.dialect.StoredName(name) == stored {
+			return name
+		}
+	}
+	return ""
 }
 
 // alter alters a table, or reports that it must be replaced because its rows do not fit the new definition.

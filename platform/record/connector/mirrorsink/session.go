@@ -28,6 +28,8 @@ type Dialect struct {
 	Quote, Literal func(string) string
 	// SameName compares column names.
 	SameName func(a, b string) bool
+	// StoredName returns the name of a table as the database truncates it. It is nil if the database rejects long names.
+	StoredName func(string) string
 	// Widens reports whether a column can be converted to another type without losing information.
 	Widens func(from, to string) bool
 	// Upsert returns the clause of an INSERT that replaces a column of the row with the same key.

@@ -90,7 +90,7 @@ func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
 	case !strings.HasPrefix(set["binlog_row_image"], "FULL") && set["binlog_row_image"] != "":
 		return nil, database.Permanent(nil, "the server at %s has binlog_row_image = %s, but CDC requires FULL; run SET GLOBAL binlog_row_image = 'FULL'", s.Address(), set["binlog_row_image"])
 	}
-	rows, err := c.all(ctx, "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL")
+	rows, err := c.all(ctx, "SELECT ID, CHARACTER_SET_NAME FROM "+collationTable)
 	if err != nil {
 		return nil, s.explain(err)
 	}
@@ -101,6 +101,11 @@ func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
 	}
 	return m, nil
 }
+
+// collationTable has all collations with their full names. From version 10.10 on, MariaDB's table COLLATIONS lists those that apply
+// to several character sets without the character set and without an ID.
+const collationTable = "(SELECT ID, CHARACTER_SET_NAME, COLLATION_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL " +
+	"/*M!101001 UNION SELECT ID, CHARACTER_SET_NAME, FULL_COLLATION_NAME FROM information_schema.COLLATION_CHARACTER_SET_APPLICABILITY */) AS c"
 
 // globalVariables returns the uppercase values of those variables that the server has.
 func globalVariables(ctx context.Context, c *conn, names ...string) (map[string]string, error) {

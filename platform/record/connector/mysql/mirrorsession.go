@@ -57,7 +57,7 @@ func (s *mirrorSession) Open(ctx context.Context) (err error) {
 }
 
 func (s *mirrorSession) setUp(ctx context.Context) error {
-	rows, err := s.Query(ctx, "SELECT COLLATION_NAME, VERSION() LIKE '%MariaDB%' FROM information_schema.COLLATIONS")
+	rows, err := s.Query(ctx, "SELECT COLLATION_NAME, VERSION() LIKE '%MariaDB%' FROM "+collationTable)
 	if err != nil {
 		return err
 	}

@@ -35,6 +35,16 @@ func TestMirrorSinkKeepsNativeTypesAndAttributes(t *testing.T) {
 	h.Expect("SELECT r FROM @.t WHERE id > 1", "x")
 }
 
+func TestMirrorSinkKeepsACollationOfSeveralCharacterSets(t *testing.T) {
+	h := mirrorsinktest.New(t, mirrorDestination(t))
+	if h.Rows("SELECT COUNT(*) FROM information_schema.COLLATIONS WHERE COLLATION_NAME = 'uca1400_ai_ci'")[0] == "0" {
+		t.Skip("requires MariaDB 10.10")
+	}
+	h.Snapshot(h.Table("t", "id", "1 id int32 int", "2 s utf8 varchar(9) CHARACTER SET utf8mb4 COLLATE utf8mb4_uca1400_ai_ci"), `{"id":1,"s":"Oslo"}`)
+	h.Commit()
+	h.Expect("SELECT id FROM @.t WHERE s = 'OSLO'", "1")
+}
+
 func TestMirrorSinkLimitsTheLockWaitOfDDL(t *testing.T) {
 	s := server(t)
 	c, err := s.connect(t.Context())

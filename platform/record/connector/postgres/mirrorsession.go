@@ -18,8 +18,9 @@ const maxQueuedBytes = 1 << 20
 
 var mirrorDialect = mirrorsink.Dialect{
 	Quote: quote, Literal: stringLiteral, TransactionalDDL: true,
-	SameName: func(a, b string) bool { return a == b },
-	Widens:   func(from, to string) bool { return capacityOf(to).Holds(capacityOf(from)) },
+	SameName:   func(a, b string) bool { return a == b },
+	StoredName: func(name string) string { return strings.ToValidUTF8(name[:min(len(name), maxName)], "") },
+	Widens:     func(from, to string) bool { return capacityOf(to).Holds(capacityOf(from)) },
 	// Autovacuum yields its lock only after deadlock_timeout, which defaults to one second.
 	BeforeDDL:     []string{"SET LOCAL lock_timeout = '2s'"},
 	IsLockTimeout: func(err error) bool { return codeOf(err) == lockNotAvailable },

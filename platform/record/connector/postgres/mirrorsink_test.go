@@ -64,6 +64,16 @@ func TestMirrorSinkWithFewPrivileges(t *testing.T) {
 	h.Expect(`SELECT * FROM @."a.B'", @."x""y"`, "1 1")
 }
 
+func TestMirrorSinkDoesNotMergeTablesWithLongNames(t *testing.T) {
+	h, long := mirrorsinktest.New(t, mirrorDestination(t)), strings.Repeat("я", 32)
+	for year := range 2 {
+		h.Snapshot(h.Table(fmt.Sprint(long, year), "id", "1 id int32 integer"), fmt.Sprintf(`{"id":%d}`, year))
+		h.Commit()
+	}
+	h.ExpectStale(long + "1")
+	h.Expect(`SELECT * FROM @."`+long+`"`, "0")
+}
+
 // turnCounter counts the writes that follow a read.
 type turnCounter struct {
 	net.Conn
