@@ -7,6 +7,8 @@ import (
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/row"
+	"github.com/weirstream/weir/abi/schema"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -50,6 +52,8 @@ func (s *Service) adoptFunctionState(ctx context.Context, p *plan) error {
 			}
 			if err := adoptState(old, &o.State[k], own); err != nil {
 				p.unreadable[namedState{o.ID, own.Name}] = drifted(err)
+			} else if p.retained == nil && p.savepoint == nil { // a rollback removes only what its revision has added
+				p.noteRemovedFields(old, &o.State[k])
 			}
 		}
 	}
@@ -75,6 +79,38 @@ func adoptState(old *jobgraph.Operator, now *jobgraph.State, own *manifest.State
 		break
 	}
 	return nil
+}
+
+// noteRemovedFields counts the values of a field that a new version lacks as lost state.
+func (p *plan) noteRemovedFields(old *jobgraph.Operator, now *jobgraph.State) {
+	for _, was := range old.State {
+		if was.Name == now.Name && removedFields(now.Value) > removedFields(was.Value) {
+			p.lostState = append(p.lostState, &weirv1.StateChange{Operator: old.ID, State: now.Name, Kind: weirv1.StateChange_KIND_DROPPED,
+				Was: "the fields of " + row.Shown(was.Value) + " that are not in " + row.Shown(now.Value)})
+		}
+	}
+}
+
+// removedFields returns the number of removed fields in a stored schema, at any depth.
+func removedFields(stored string) int { return countFields(stored) - countFields(row.Shown(stored)) }
+
+func countFields(text string) (count int) {
+	if s, err := row.Parse(text); err == nil { // other codecs have no fields
+		for i := range s.Fields {
+			count += 1 + countMembers(&s.Fields[i].Type)
+		}
+	}
+	return count
+}
+
+func countMembers(t *schema.Type) (count int) {
+	if t.Elem != nil {
+		count = countMembers(t.Elem)
+	}
+	for i := range t.Fields {
+		count += 1 + countMembers(&t.Fields[i].Type)
+	}
+	return count
 }
 
 // drifted explains why one schema cannot be read as another, for a message that shows both.
