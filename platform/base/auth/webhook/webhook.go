@@ -80,6 +80,9 @@ func (k Key) standardSignature(id, timestamp string, body []byte) string {
 }
 
 func (k Key) verifyStandard(header http.Header, body []byte, now time.Time) ([]byte, error) {
+	if header.Get(headerID) == "" && header.Get("Svix-Id") != "" { // Svix sends the same values under its own names
+		header = http.Header{headerID: header["Svix-Id"], headerTimestamp: header["Svix-Timestamp"], headerSignature: header["Svix-Signature"]}
+	}
 	id, timestamp := header.Get(headerID), header.Get(headerTimestamp)
 	if id == "" {
 		return nil, fmt.Errorf("the %s header is missing", headerID)
