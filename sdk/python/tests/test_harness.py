@@ -11,7 +11,7 @@ from typing import Annotated, Any
 import pytest
 
 import weir
-from weir import _schema
+from weir import _json, _schema
 from weir._function import declared
 from weir.testing import Application, Failed, Harness
 
@@ -197,6 +197,18 @@ def test_schemas_follow_the_abi() -> None:
         _schema.row(Trip)
     globals().update(Stop=Stop)
     assert _schema.row(Trip).columns == ("id:int64,price:decimal(10,2)?,stops:list<struct<name:utf8,after:int32?>>,tags:map<utf8,float64>")
+
+
+@dataclass
+class Charge:
+    amounts: list[Annotated[Decimal, weir.decimal(30, 2)]]
+    rate: float
+
+
+def test_a_json_number_is_an_exact_decimal() -> None:
+    charge = _json.load(Charge, b'{"amounts": [12.10, 12345678901234567890.12, 7, "0.10"], "rate": 0.1}')
+    assert [str(amount) for amount in charge.amounts] == ["12.10", "12345678901234567890.12", "7", "0.10"]
+    assert type(charge.rate) is float
 
 
 def test_decimals_are_exact_or_rejected() -> None:

@@ -19,6 +19,31 @@ def _decimal(text: str) -> Any:
     return Decimal(text)
 
 
+class _Number(float):
+    """A JSON number that keeps its digits, in case its field is a decimal."""
+
+    text: str
+
+    def __new__(cls, text: str) -> "_Number":
+        number = super().__new__(cls, text)
+        number.text = text
+        return number
+
+
+def load(cls: Any, text: bytes) -> Any:
+    """Creates an instance of a dataclass from JSON text."""
+    return read(cls, json.loads(text, parse_float=_Number) if _has_decimals(cls) else json.loads(text))
+
+
+@cache
+def _has_decimals(cls: type) -> bool:
+    return any(_contains_decimal(t) for t in members(cls).values())
+
+
+def _contains_decimal(t: _schema.Type) -> bool:
+    return t.kind == _schema.DECIMAL or any(_contains_decimal(kid) for kid in t.kids)
+
+
 # Converts a value that has no JSON type to a string.
 _TEXTS: dict[int, Callable[[str], Any]] = {
     _schema.TIMESTAMP: datetime.fromisoformat,
@@ -78,7 +103,7 @@ def _key(t: _schema.Type, text: str) -> Any:
 
 def value(t: _schema.Type, v: Any, where: str = "", create: Callable[[Any, Any], Any] = read) -> Any:
     """A value of a declared type."""
-    if t.kind in (_schema.FLOAT32, _schema.FLOAT64) and type(v) is int:
+    if t.kind in (_schema.FLOAT32, _schema.FLOAT64) and type(v) in (int, _Number):
         v = float(v)
     elif t.kind == _schema.STRUCT and v is not None:
         return create(t.cls, v)
@@ -88,6 +113,8 @@ def value(t: _schema.Type, v: Any, where: str = "", create: Callable[[Any, Any],
         return {_key(t.kids[0], k): value(t.kids[1], item, where, create) for k, item in v.items()}
     elif t.kind in _TEXTS and isinstance(v, str):
         v = _TEXTS[t.kind](v)
+    elif t.kind == _schema.DECIMAL and type(v) in (int, _Number):
+        v = _decimal(v.text if isinstance(v, _Number) else str(v))
     elif t.kind == _schema.DECIMAL and v is not None:
         raise TypeError(f'{where or "value"}: expected a decimal number in a string, such as "0.1", got {type(v).__name__}')
     elif isinstance(v, bool) and t.kind != _schema.BOOL:

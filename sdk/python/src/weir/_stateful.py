@@ -123,7 +123,7 @@ def decode(of: Any, value: bytes) -> Any:
     """A message of a class."""
     if of is str:
         return value.decode()
-    return value if of is bytes else _json.read(of, json.loads(value))
+    return value if of is bytes else _json.load(of, value)
 
 
 def check_message(of: Any) -> None:
