@@ -24,7 +24,7 @@ class _Number(float):
 
     text: str
 
-    def __new__(cls, text: str) -> "_Number":
+    def __new__(cls, text: str) -> _Number:
         number = super().__new__(cls, text)
         number.text = text
         return number
