@@ -11,22 +11,26 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // FaultError is the reason why a job graph must not run.
 type FaultError struct{ Causes []string }
 
-// Summary is the message without the steps to take.
-func (e *FaultError) Summary() string {
-	return "an earlier release has planned this pipeline with wrong results: " + strings.Join(e.Causes, "; ")
+const faultPrefix = "an earlier release has planned this pipeline with wrong results: "
+
+func (e *FaultError) Error() string { return faultPrefix + strings.Join(e.Causes, "; ") }
+
+// FaultHint returns the steps that continue a pipeline with a *FaultError.
+func FaultHint(pipeline string) string {
+	return "if the pipeline has only views and its whole input, it is recomputed automatically; otherwise, save its script with weir pipeline status " +
+		pipeline + " --file > FILE.sql, and run weir pipeline apply FILE.sql --backfill; if the input has expired, use --allow-dropped-state " +
+		"instead of --backfill, which keeps the unaffected state"
 }
 
-func (e *FaultError) Error() string {
-	return e.Summary() + "; if it has only views and its whole input, it is recomputed automatically; otherwise, save its script with " +
-		"weir pipeline status NAME --file > FILE.sql, and run weir pipeline apply FILE.sql --backfill; add --allow-dropped-state if the " +
-		"input has expired or a sink may keep wrong rows"
-}
+// IsFault reports whether a stored failure is that of a *FaultError.
+func IsFault(e *catalog.JobError) bool { return strings.Contains(e.Text, faultPrefix) }
 
 // Unwrap makes the job fail instead of restarting.
 func (e *FaultError) Unwrap() error { return connector.ErrPermanent }

@@ -51,12 +51,21 @@ func FuzzDecodeGraph(f *testing.F) {
 func TestWrongCallsOfTheFirstPlannerAreRecognized(t *testing.T) {
 	text, number := sqltype.String(), sqltype.Of(sqltype.Double)
 	column := func(of sqltype.Type) *expr.Node { return &expr.Node{Op: expr.OpColumn, Name: "c", Type: of} }
+	decimal := func(scale int) *expr.Node {
+		return column(sqltype.Type{Kind: sqltype.Decimal, Precision: 38, Scale: scale})
+	}
 	call := func(name string, result sqltype.Kind, args ...*expr.Node) *expr.Node {
 		return &expr.Node{Op: expr.OpCall, Name: name, Type: sqltype.Of(result), Args: args}
 	}
 	for n, want := range map[*expr.Node]bool{
 		call("PRINTF", sqltype.Varchar, column(text), column(number)):                                           true,
 		call("TO_DATE", sqltype.Date, column(text), column(text)):                                               true,
+		call("FROM_UNIXTIME", sqltype.Varchar, column(number), column(text)):                                    true,
+		call("FROM_UNIXTIME", sqltype.Varchar, column(number)):                                                  false,
+		call("*", sqltype.Decimal, decimal(18), decimal(18)):                                                    true,
+		call("*", sqltype.Decimal, decimal(2), decimal(2)):                                                      false,
+		call("IS DISTINCT FROM", sqltype.Boolean, column(number), column(number)):                               true,
+		call("IS DISTINCT FROM", sqltype.Boolean, column(text), column(text)):                                   false,
 		call("TO_DATE", sqltype.Date, column(text)):                                                             false,
 		call("ARRAY_CONTAINS", sqltype.Boolean, column(text), call("CAST", sqltype.Char, column(text))):         true,
 		call("ARRAY_CONTAINS", sqltype.Boolean, column(text), column(text)):                                     false,

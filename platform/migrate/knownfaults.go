@@ -38,7 +38,7 @@ var knownFaults = []struct {
 	{version3, retractsCorrectedCall, jobgraph.Fault{Cause: "a function has been corrected for NaN, signed zeros or large numbers, and would not retract its earlier results", Unretractable: true}},
 	{version2, retractsVariance, jobgraph.Fault{Cause: "variances are now more accurate, and would not retract their earlier results", Unretractable: true}},
 	{version2, substitutesNull, jobgraph.Fault{Cause: "LAG and LEAD also substitute their default for a NULL value", Unretractable: true}},
-	{version2, retracts(changedAfterVersion1), jobgraph.Fault{Cause: "a function for text or dates has been corrected, and would not retract its earlier results", Unretractable: true}},
+	{version2, retracts(changedAfterVersion1), jobgraph.Fault{Cause: "a function or an operator has been corrected, and would not retract its earlier results", Unretractable: true}},
 	{version2, func(o operator) bool { return o.hasCall(losesPrecision) }, jobgraph.Fault{Cause: "an implicit cast rounds or truncates a value, or drops fractional seconds"}},
 	{version2, ignoresSeparator, jobgraph.Fault{Cause: "LISTAGG with OVER ignores its separator"}},
 	{version3, hasReluctantStar, jobgraph.Fault{Cause: "the pattern quantifier * is reluctant, like *?"}},
@@ -72,7 +72,7 @@ func retractsCorrectedCall(o operator) bool {
 
 var pathFilter = lazyregexp.New(`[\[,]\s*\?`)
 
-// isCorrected ignores the casts of strings to DECIMAL, which differ only for more than 38 digits.
+// isCorrected matches the calls whose results have changed in 0.4.
 func isCorrected(n *expr.Node) bool {
 	has := func(arg int, matches func(sqltype.Kind) bool) bool {
 		return arg < len(n.Args) && n.Args[arg].Type.Contains(matches)
@@ -90,8 +90,9 @@ func isCorrected(n *expr.Node) bool {
 		return len(n.Args) > 1 && pathFilter.MatchString(n.Args[1].Value.Text)
 	case "ARRAY_SLICE": // an end before the array selected the first element
 		return len(n.Args) == 3 && (n.Args[2].Op != expr.OpConstant || n.Args[2].Value.Int < -1)
-	default: // a cast dropped the sign of "-0.0", or rounded twice
-		return n.IsCast() && (has(0, sqltype.Kind.Text) && n.Type.Kind.Approximate() || n.Args[0].Type.Kind == sqltype.BigInt && n.Type.Kind == sqltype.Float)
+	default: // a cast dropped the sign of "-0.0", failed to round to the full precision, or rounded twice
+		return n.IsCast() && (has(0, sqltype.Kind.Text) && (n.Type.Kind.Approximate() || n.Type.Precision == sqltype.MaxPrecision) ||
+			n.Args[0].Type.Kind == sqltype.BigInt && n.Type.Kind == sqltype.Float)
 	}
 }
 

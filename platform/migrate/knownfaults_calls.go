@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 // hasCall reports whether any expression of the operator has a node that matches.
@@ -51,19 +52,46 @@ func retracts(matches func(*expr.Node) bool) func(operator) bool {
 // correctedPattern matches the parts of a regular expression that have treated line terminators or Unicode classes differently.
 var correctedPattern = lazyregexp.New(`(^|[^\\])[.$]|\\[bsSvpP]|\(\?U`)
 
-// changedAfterVersion1 matches the calls whose results for ordinary arguments have changed in 0.3.
+// correctedTimePattern matches the fields that FROM_UNIXTIME has formatted differently.
+var correctedTimePattern = lazyregexp.New(`u|MMMMM|EEEEE|aa`)
+
+// maxExactScale is the greatest scale at which the intermediate result of a decimal operation has room for realistic values.
+const maxExactScale = 18
+
+// changedAfterVersion1 matches the calls whose results have changed in 0.3.
 func changedAfterVersion1(n *expr.Node) bool {
+	has := func(arg int, matches func(sqltype.Kind) bool) bool {
+		return arg < len(n.Args) && n.Args[arg].Type.Contains(matches)
+	}
+	mayMatch := func(arg int, pattern *lazyregexp.Regexp) bool {
+		return arg < len(n.Args) && (n.Args[arg].Op != expr.OpConstant || pattern.MatchString(n.Args[arg].Value.Text))
+	}
+	local := n.Zone != "" && !timezone.IsUTC(n.Zone)
 	switch n.Name {
-	case "PRINTF", "REGEXP_EXTRACT_ALL", "CONVERT_TZ":
+	case "PRINTF", "REGEXP_EXTRACT_ALL", "CONVERT_TZ", "TO_TIMESTAMP_LTZ", "FROM_BASE64", "URL_DECODE":
 		return true
 	case "REGEXP", "REGEXP_EXTRACT", "REGEXP_REPLACE", "REGEXP_COUNT", "REGEXP_INSTR", "REGEXP_SUBSTR":
-		return len(n.Args) > 1 && (n.Args[1].Op != expr.OpConstant || correctedPattern.MatchString(n.Args[1].Value.Text))
-	case "TIMESTAMPDIFF": // if it is negative
-		return slices.Contains([]string{"MONTH", "QUARTER", "YEAR"}, n.Args[0].Value.Text)
-	case "TO_DATE", "TO_TIMESTAMP", "UNIX_TIMESTAMP", "TO_TIMESTAMP_LTZ": // with a pattern
-		return len(n.Args) > 1 && n.Args[1].Type.Kind.Text()
+		return mayMatch(1, correctedPattern)
+	case "FROM_UNIXTIME":
+		return mayMatch(1, correctedTimePattern)
+	case "TO_DATE", "TO_TIMESTAMP", "UNIX_TIMESTAMP": // with a pattern
+		return has(1, sqltype.Kind.Text)
+	case "TIMESTAMPDIFF": // if it is negative, overflows, or spans a change of the offset
+		return local || !slices.Contains([]string{"WEEK", "DAY", "HOUR", "MINUTE", "SECOND"}, n.Args[0].Value.Text)
+	case "FLOOR", "CEIL": // in a repeated hour
+		return local
+	case "*":
+		return n.Type.Kind == sqltype.Decimal && n.Args[0].Type.Scale+n.Args[1].Type.Scale > maxExactScale
+	case "/":
+		return n.Type.Kind == sqltype.Decimal && n.Type.Scale+n.Args[1].Type.Scale > maxExactScale
+	case "=", "<>":
+		return has(0, sqltype.Kind.HasEntries)
+	case "IS DISTINCT FROM", "IS NOT DISTINCT FROM":
+		return has(0, sqltype.Kind.HasEntries) || has(0, sqltype.Kind.Approximate)
+	case "IFNULL":
+		return has(0, sqltype.Kind.Numeric) && n.Args[0].Type.Kind != n.Args[1].Type.Kind
 	}
-	return false
+	return n.IsCast() && n.Type.Kind.Text() && (has(0, sqltype.Kind.Blob) || local && has(0, sqltype.Kind.Nested))
 }
 
 // losesPrecision matches the calls that may have a cast which the planner has added, and which cuts off a part of the value.

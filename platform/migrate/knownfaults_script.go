@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
+	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
@@ -25,7 +27,12 @@ var scriptFaults = []struct {
 	cause   string
 }{
 	{version2, (*script).hasRejectedQuery, "a query is no longer accepted, because its result can be wrong"},
-	{version2, (*script).hasConditionalSubquery, "a subquery within CASE or OR is evaluated for all rows"},
+	{version2, (*script).hasConditionalSubquery, "a subquery in a conditional expression can fail for rows that do not evaluate it"},
+	{version2, hasText(`(?i)\bIN\s*\(\s*\(\s*(SELECT|WITH)\b`), "IN ((SELECT …)) is a comparison with a scalar subquery"},
+	{version2, hasText(`(?i)\bTRIM\s*\(\s*(LEADING|TRAILING)\s+[^'\s][^)]*\)`, "FROM"), "TRIM(LEADING s) and TRIM(TRAILING s) trim both sides"},
+	{version2, hasText(`(?i)\bGROUP_ID\s*\(`), "GROUP_ID() does not number repeated grouping sets"},
+	{version2, hasText(`(?i)\bSTATE_TTL\s*\([^)]*=\s*'0'`), "a STATE_TTL hint of '0' sets a TTL of 1 ms"},
+	{version2, (*script).retractsGrandTotal, "the empty grouping set has no row while the input is empty"},
 	{version2, inSubquery(limitsMatches), "a correlated subquery with LIMIT treats NULL keys as equal"},
 	{version2, (*script).hasLateralAggregate, "an aggregate in a LATERAL subquery has no row if no rows match"},
 	{version2, (*script).comparesRows, "<> between rows with NULL differs from standard SQL"},
@@ -115,11 +122,26 @@ func (s *script) isInQuery(at pipelinespec.Pos) bool {
 	return slices.ContainsFunc(s.queries, func(q *syntax.Query) bool { return q.At().From <= offset && offset < q.At().To })
 }
 
+// hasText returns a test for a spelling that the syntax tree does not keep. A match that has one of the other words does not count.
+func hasText(pattern string, unless ...string) func(*script) bool {
+	compiled := lazyregexp.New(pattern)
+	return func(s *script) bool {
+		return slices.ContainsFunc(compiled.FindAllString(s.text(), -1), func(match string) bool {
+			return !slices.ContainsFunc(strings.Fields(strings.ToUpper(match)), func(word string) bool { return slices.Contains(unless, word) })
+		})
+	}
+}
+
 func (s *script) hasConditionalSubquery() bool {
 	return s.hasExpr(func(e syntax.Expr) bool {
 		_, isCase := e.(*syntax.Case)
-		return (isCase || isCall(e, "OR")) && countExprs(e, func(part syntax.Expr) bool { return subqueryOf(part) != nil }) > 0
+		return (isCase || isCall(e, "OR", "IF", "COALESCE", "IFNULL", "NVL")) && countExprs(e, isFallibleSubquery) > 0
 	})
+}
+
+func (s *script) retractsGrandTotal() bool {
+	return slices.ContainsFunc(s.queries, hasGroupingSets) &&
+		s.hasOperator(func(o operator) bool { c, _ := o.Config.(groupagg.Config); return c.Changes })
 }
 
 // inSubquery returns a test for the subqueries that can be correlated.

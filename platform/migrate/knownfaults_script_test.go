@@ -20,8 +20,14 @@ func TestAScriptRevealsWrongResults(t *testing.T) {
 		script, want string
 	}{
 		{version1, view + "SELECT k FROM t WHERE é IN (SELECT k FROM t) AND k > (SELECT COUNT(*) FROM t)", ""},
-		{version1, view + "SELECT k FROM t WHERE k = 1 OR é IN (SELECT k FROM t)", "within CASE or OR"},
-		{version2, view + "SELECT k FROM t WHERE k = 1 OR é IN (SELECT k FROM t)", ""},
+		{version1, view + "SELECT k FROM t WHERE k = 1 OR é IN (SELECT k FROM t) OR é > (SELECT MAX(k) FROM t)", ""},
+		{version1, view + "SELECT k FROM t WHERE k = 1 OR é IN (SELECT 1 / k FROM t)", "conditional"},
+		{version1, view + "SELECT COALESCE(k, (SELECT k FROM t)) AS k FROM t", "conditional"},
+		{version2, view + "SELECT COALESCE(k, (SELECT k FROM t)) AS k FROM t", ""},
+		{version1, view + "SELECT k FROM t WHERE k in ( (select k FROM t))", "scalar subquery"},
+		{version1, view + "SELECT TRIM(LEADING CAST(k AS STRING)) AS s FROM t", "both sides"},
+		{version1, view + "SELECT TRIM(LEADING FROM CAST(k AS STRING)) AS s, TRIM(TRAILING 'x' FROM 'ax') AS a FROM t", ""},
+		{version1, view + "SELECT k, GROUP_ID() AS g FROM t GROUP BY GROUPING SETS (k, k)", "GROUP_ID"},
 		{version1, view + "SELECT a.é, COUNT(b.*) AS n FROM t a LEFT JOIN t b ON a.k = b.é GROUP BY a.é", "no longer accepted"},
 		{version1, view + "SELECT k FROM t; SET 'table.local-time-zone' = 'CET'; CREATE MATERIALIZED VIEW w AS SELECT k FROM t", ""},
 		{version1, view + "SELECT a.k, n FROM t a, LATERAL (SELECT COUNT(*) AS n FROM t b WHERE b.k = a.k) l", "LATERAL"},

@@ -34,6 +34,23 @@ func subqueryOf(e syntax.Expr) *syntax.Query {
 	return nil
 }
 
+// isFallibleSubquery reports whether a subquery can return too many rows, or has an expression that can fail.
+func isFallibleSubquery(e syntax.Expr) bool {
+	q := subqueryOf(e)
+	if q == nil {
+		return false
+	}
+	if sub, ok := e.(*syntax.Subquery); ok && !sub.Exists {
+		if s, ok := q.Body.(*syntax.Select); !ok || len(s.Group) > 0 || countExprs(s, isAggregate) == 0 {
+			return true
+		}
+	}
+	return countExprs(e, func(part syntax.Expr) bool {
+		_, isCast := part.(*syntax.Cast)
+		return isCast || isCall(part, "/", "%", "MOD")
+	}) > 0
+}
+
 func isCall(e syntax.Expr, names ...string) bool {
 	c, ok := e.(*syntax.Call)
 	return ok && slices.Contains(names, c.Name.Text)

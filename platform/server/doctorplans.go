@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -18,7 +19,7 @@ func (s *process) withKnownFaults(check rpc.Check) rpc.Check {
 		for p := range s.node.View().Pipelines("") {
 			// The check of the object store reports why a job graph cannot be read.
 			if u, _ := s.pipelines.UsesOf(ctx, p); u.Faults != nil && !p.Hidden() {
-				findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: catalog.Key(p.Namespace, p.Name) + ": " + u.Faults.Error()})
+				findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: catalog.Key(p.Namespace, p.Name) + ": " + u.Faults.Error() + "; " + migrate.FaultHint(p.Name)})
 			}
 		}
 		return findings, err

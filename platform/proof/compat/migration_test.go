@@ -230,6 +230,9 @@ func finishMigrated(t *testing.T, s *site, place string) {
 	advance()
 
 	s.state("rejected", "failed")
+	if out, err := s.try("", "pipeline", "rescale", "stopped", "--parallelism", "3"); !strings.Contains(fmt.Sprint(out, err), "an earlier release") {
+		t.Errorf("a rescale does not name the cause: %s, %v", out, err)
+	}
 	s.state("stopped", "failed")
 	s.answers("SELECT * FROM seen", `{"n":10}`)
 	const cause = "LAG and LEAD also substitute their default"

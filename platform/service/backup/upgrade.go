@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -46,9 +45,7 @@ func Migrations(in io.Reader) ([]Migration, error) {
 			return nil, fmt.Errorf("pipeline %s: %w", catalog.Key(w.pipeline.Namespace, w.pipeline.Name), err)
 		}
 		m := Migration{Namespace: w.pipeline.Namespace, Pipeline: w.pipeline.Name, Route: choice.Route}
-		if faults, ok := errors.AsType[*migrate.FaultError](choice.Reason); ok {
-			m.Reason = faults.Summary()
-		} else if choice.Reason != nil {
+		if choice.Reason != nil {
 			m.Reason = choice.Reason.Error()
 		}
 		all = append(all, m)

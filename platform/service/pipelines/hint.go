@@ -11,6 +11,8 @@ import (
 func ErrorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 	base, class := p.Job.Base, migrate.ErrorClass(e)
 	switch {
+	case migrate.IsFault(e):
+		return migrate.FaultHint(p.Name)
 	case p.Succeeds != nil && (class == catalog.ErrorDataLost || class == catalog.ErrorUser):
 		return fmt.Sprintf("cancel the backfill with weir pipeline stop %[1]s and weir pipeline delete %[1]s, fix the cause, and apply the file again; "+
 			"if the cause was outside the pipeline and its input, weir pipeline resume %[1]s continues the backfill", p.Name)

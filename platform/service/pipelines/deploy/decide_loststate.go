@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -47,6 +48,9 @@ func (c *comparison) checkLosses(drop bool, choice backfillChoice) (warnings, er
 	}
 	if len(lost) > maxNamedStates {
 		lost = append(lost[:maxNamedStates], "other state")
+	}
+	if faults := migrate.Faults(c.oldGraph); faults != nil {
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot apply pipeline %s: %s would be lost, because %w", name, enumerate(lost), faults), "%s", migrate.FaultHint(name))
 	}
 	empty, way := "", ""
 	if names := c.startingEmpty(); len(names) > 0 {

@@ -177,8 +177,8 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 		for _, w := range s.RetentionWarnings(s.Catalog(), u.Reads, time.Duration(p.Current.IntervalMs)*time.Millisecond) {
 			out.Warnings = append(out.Warnings, w.Message+"; "+w.Hint)
 		}
-		if u.Faults != nil {
-			out.Warnings = append(out.Warnings, u.Faults.Error())
+		if u.Faults != nil && p.Job.State != catalog.JobFailed { // otherwise it is the error
+			out.Warnings = append(out.Warnings, u.Faults.Error()+"; "+migrate.FaultHint(p.Name))
 		}
 	}
 	if n := s.deadletters.LettersDropped(ctx, p); n > 0 {
