@@ -25,7 +25,7 @@ func TestFilesOfAnExactlyOnceSinkHoldEachRowOnceThroughDeathsWhileTheyAppear(t *
 	folder := filepath.Join(t.TempDir(), "out") + "/"
 	w.process.Kill()
 	deaths := []Death{
-		{Place: failpoint.FileBeforeRename, Nth: 1}, {Place: failpoint.FileAfterRename, Nth: 2}, {Place: failpoint.SinkPublished, Nth: 2},
+		{Place: failpoint.FileBeforeRename, Nth: 1}, {Place: failpoint.FileAfterRename, Nth: 1}, {Place: failpoint.SinkPublished, Nth: 1},
 	}
 	for i, d := range deaths {
 		p, err := w.setup.Start(t.Context(), d.env()...)
