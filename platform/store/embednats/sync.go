@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 )
 
@@ -111,12 +112,15 @@ func (s *syncer) run(ctx context.Context, interval time.Duration) {
 	least, pause := leastPause, leastPause // the first round finds out how long the disk takes
 	covered := time.Now()                  // what had been written by then is on the disk
 	var takes time.Duration
+	load := syncLoad{addSpare: maxprocs.AddSpare, since: covered}
+	defer load.release()
 	for more, whole := true, true; more; {
 		more = (whole || backoff.Sleep(ctx, leastPause)) && s.pause(ctx, min(least, pause), pause)
 		began := time.Now()
 		var synced bool
 		synced, whole = s.round()
 		ended := time.Now()
+		load.note(began, ended)
 		if whole {
 			s.exposed.note(ended, ended.Sub(covered))
 			covered = began
