@@ -102,7 +102,7 @@ func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
 	return m, nil
 }
 
-// collationTable has all collations with their full names. From version 10.10 on, MariaDB's table COLLATIONS lists those that apply
+// collationTable lists all collations with their full names. From version 10.10 on, MariaDB's COLLATIONS lists the ones that apply
 // to several character sets without the character set and without an ID.
 const collationTable = "(SELECT ID, CHARACTER_SET_NAME, COLLATION_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL " +
 	"/*M!101001 UNION SELECT ID, CHARACTER_SET_NAME, FULL_COLLATION_NAME FROM information_schema.COLLATION_CHARACTER_SET_APPLICABILITY */) AS c"
