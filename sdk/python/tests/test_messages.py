@@ -26,7 +26,8 @@ def test_a_message_class_with_an_unsupported_field_is_rejected() -> None:
 
 def test_json_values_must_have_the_type_of_their_field() -> None:
     assert decode(Payment, b'{"amount":"0.1","items":1}') == Payment(Decimal("0.1"), 1)
-    with pytest.raises(TypeError, match="amount: expected a decimal number in a string"):
-        decode(Payment, b'{"amount":0.1}')
+    assert decode(Payment, b'{"amount":0.1}') == Payment(Decimal("0.1"))
+    with pytest.raises(TypeError, match="amount: expected a decimal number"):
+        decode(Payment, b'{"amount":true}')
     with pytest.raises(TypeError, match="items: expected int64, got bool"):
         decode(Payment, b'{"items":true}')
