@@ -106,6 +106,7 @@ class TestSeedValues:
     def seeds(self) -> dict[str, str]:
         return {
             "typed.csv": "id,the name,price,ok,day\n1,it's; $1 ?,0.125,true,2026-01-05\n2,,,,\n",
+            "instants.csv": "id,seen\n1,2026-01-02T03:04:05Z\n2,2026-01-02T05:04:05+02:00\n",
             "nothing.csv": "id\n",
             "many.csv": "id,name\n" + "".join(f"{i},name {i}\n" for i in range(5000)),
         }
@@ -116,5 +117,6 @@ class TestSeedValues:
             [1, "it's; $1 ?", Decimal("0.125"), True, "2026-01-05"],
             [2, None, None, None, None],
         ]
+        assert project.run_sql("select distinct seen from instants", fetch="all") == [["2026-01-02T03:04:05Z"]]
         assert project.run_sql("select * from nothing", fetch="all") == []
         assert project.run_sql("select sum(id) from many", fetch="one") == [4999 * 5000 // 2]

@@ -82,6 +82,11 @@ class WeirAdapter(SQLAdapter):
 
     convert_integer_type = convert_number_type
 
+    @classmethod
+    def convert_datetime_type(cls, agate_table: agate.Table, col_idx: int) -> str:
+        has_offsets = any(value.tzinfo for value in agate_table.columns[col_idx].values_without_nulls())
+        return "TIMESTAMP_LTZ(6)" if has_offsets else "TIMESTAMP(6)"
+
     def list_schemas(self, database: str) -> list[str]:
         return [namespace["name"] for namespace in self._client().rpc("SystemService/ListNamespaces").get("namespaces", [])]
 

@@ -1,5 +1,6 @@
 """Converts a seed to a query."""
 
+from datetime import UTC, datetime
 from decimal import Decimal
 
 import agate
@@ -16,11 +17,18 @@ def number_type(values: list[Decimal]) -> str:
     return "BIGINT" if scale <= 0 and all(abs(value) < 2**63 for value in values) else f"DECIMAL(38, {max(scale, 0)})"
 
 
+def cell(value: object, kind: str) -> str:
+    """Returns a value as an expression of a type. A seed's session is in UTC, and CAST accepts no offset."""
+    if isinstance(value, datetime) and value.tzinfo:
+        value = value.astimezone(UTC).replace(tzinfo=None)
+    return f"CAST({'NULL' if value is None else literal(value)} AS {kind})"
+
+
 def seed_query(table: agate.Table, types: list[str]) -> str:
     clauses: list[list[str]] = [[]]
     size = 0
     for row in table.rows or [[None] * len(types)]:
-        cells = (f"CAST({'NULL' if value is None else literal(value)} AS {kind})" for value, kind in zip(row, types, strict=True))
+        cells = (cell(value, kind) for value, kind in zip(row, types, strict=True))
         text = "ROW(" + ", ".join(cells) + ")"
         if size > CLAUSE_BYTES:
             clauses.append([])
