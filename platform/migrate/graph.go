@@ -63,7 +63,7 @@ func (f *formerGraph) upgrade() error {
 	if err := g.Validate(); err != nil {
 		return err
 	}
-	g.SQL = f.PlanVersion != 0
+	g.SQL, g.Defaults = f.PlanVersion != 0, formerDefaults()
 	for _, o := range g.Operators() {
 		g.SQL = g.SQL || registry.Of(o.Kind).Origin == registry.SQL && compiledID.MatchString(o.ID)
 		if err := upgradeFields(o); err != nil {

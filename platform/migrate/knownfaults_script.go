@@ -48,17 +48,18 @@ var scriptFaults = []struct {
 // script is a stored script with the graph that an earlier release has planned for it.
 type script struct {
 	Pipeline
+	Compiled   *pipelinespec.Pipeline // nil or partial if the script is no longer valid
 	version    planVersion
 	statements []syntax.Statement
 	queries    []*syntax.Query
 }
 
 // markScriptFaults marks the sources of a graph, because the fault can affect any result.
-func markScriptFaults(p Pipeline) {
+func markScriptFaults(p Pipeline, compiled *pipelinespec.Pipeline) {
 	if !IsFormer(p.Graph) || !p.Graph.KeptOperators {
 		return
 	}
-	s := &script{Pipeline: p, version: version1}
+	s := &script{Pipeline: p, Compiled: compiled, version: version1}
 	for _, o := range p.Graph.Operators() {
 		if o.Label != "" { // the first planner had no labels
 			s.version = version2

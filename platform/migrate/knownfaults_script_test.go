@@ -54,8 +54,8 @@ func TestAScriptRevealsWrongResults(t *testing.T) {
 			g.Stages[0].Operators[0].Label = "t"
 		}
 		p := Pipeline{Graph: g, Text: []byte(tables + c.script), Continues: func(*pipelinespec.Pipeline) error { return &ChangeError{} }}
-		p.Compiled, _ = frontend.Parse(p.Text, nil)
-		markScriptFaults(p)
+		compiled, _, _ := frontend.ParseMetered(nil, p.Text, g.Defaults)
+		markScriptFaults(p, compiled)
 		if got := Faults(g); (got == nil) != (c.want == "") || got != nil && !strings.Contains(got.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.script, got, c.want)
 		}

@@ -29,8 +29,8 @@ const (
 type Pipeline struct {
 	Graph *jobgraph.Graph
 	Text  []byte // the result of Text
-	// Compiled is the result of today's compiler, which can be partial or nil if that rejects the text.
-	Compiled   *pipelinespec.Pipeline
+	// Compile returns the result of today's compiler, which can be partial or nil if that rejects the text.
+	Compile    func(defaults map[string]string) (*pipelinespec.Pipeline, error)
 	ModuleName func(digest string) string
 	// Continues places a plan after Graph. It returns a *ChangeError unless that keeps all state and results.
 	Continues func(*pipelinespec.Pipeline) error
@@ -54,18 +54,25 @@ type Choice struct {
 // Choose returns the first route that applies to a pipeline. It marks the graph if the script reveals a wrong result. Its errors are
 // those of Continues.
 func Choose(p Pipeline) (Choice, error) {
+	compiled, err := p.Compile(p.Graph.Defaults)
+	if err != nil {
+		return Choice{}, err
+	}
 	c := Choice{Route: Recompile, Reason: &ChangeError{"its text is no longer valid"}}
-	if p.Compiled != nil {
-		c.Plan = withTimeLimits(p.Compiled, p.Graph)
-		if c.Reason = p.Continues(c.Plan); !errors.As(c.Reason, new(*ChangeError)) {
+	if compiled != nil {
+		c.Plan = withTimeLimits(compiled, p.Graph)
+		if c.Reason = p.Continues(c.Plan); c.Reason == nil {
+			c.Plan, err = withFewestDefaults(p, c.Plan)
+			return c, err
+		} else if !errors.As(c.Reason, new(*ChangeError)) {
 			return c, c.Reason
 		}
 	}
 	if Faults(p.Graph) == nil {
-		markScriptFaults(p)
+		markScriptFaults(p, compiled)
 	}
 	if faults := Faults(p.Graph); faults != nil {
-		if p.Compiled != nil && !hasSinks(p.Graph) {
+		if compiled != nil && !hasSinks(p.Graph) {
 			return Choice{Route: Backfill, Reason: faults}, nil
 		}
 		return Choice{Route: Stop, Reason: faults}, nil
@@ -73,9 +80,9 @@ func Choose(p Pipeline) (Choice, error) {
 	if c.Route, c.Plan = Keep, nil; !frontend.IsSQL(p.Text) {
 		return c, nil
 	}
-	settings := p.Compiled
+	settings := compiled
 	if settings == nil {
-		settings = sqlfile.Settings(string(p.Text))
+		settings = sqlfile.Settings(string(p.Text), p.Graph.Defaults)
 	}
 	plan, err := Operators(p.Graph, settings, p.ModuleName)
 	if err != nil {

@@ -1,7 +1,6 @@
 package program
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +40,7 @@ func (p Program) runServer(ctx context.Context, o cli.ServerOptions) error {
 		EagerBytes:   orNone(o.EagerMiB), StateBytes: int64(o.StateMiB) << 20, CacheBytes: orNone(o.CacheMiB), CachePercent: o.CachePercent,
 		MetricsTo: o.MetricsTo, MetricsEvery: o.MetricsEvery, MetricsHeaders: o.MetricsHeaders, TracesTo: o.TracesTo, TracesShare: o.TracesShare,
 		SavepointInterval: o.SavepointInterval, SavepointRetention: o.SavepointRetention,
-		LetterAge: cmp.Or(o.LetterAge, -1), LetterBytes: cmp.Or(signed(o.LetterBytes), -1),
+		LetterAge: o.LetterAge, LetterBytes: signed(o.LetterBytes),
 		Roles: rolesOf(o.Roles), Join: o.Join, Advertise: o.Advertise, Trust: o.Trust, RaftTLS: o.RaftTLS, SignIn: o.SignIn, CORSOrigins: o.CORSOrigins, ShareCredentials: o.ShareCredentials, LocalReads: o.LocalReads, Token: o.Token,
 	})
 	if err != nil {

@@ -39,8 +39,13 @@ func TestABackfillFromARebuiltTopicRequiresConsent(t *testing.T) {
 	e.publish("events", 1, `{"k":1,"v":5}`)
 	produce := func(offset int, backfill bool) {
 		script := fmt.Sprintf("SET 'pipeline.name' = 'producer'; SET 'execution.checkpointing.interval' = '50 ms'; %s%s INSERT INTO accounts SELECT k + %d, v FROM events", eventsTable, topicAccounts, offset)
-		if _, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: script, Backfill: backfill})); err != nil {
-			t.Fatal(err)
+		request := &weirv1.ApplyPipelineRequest{File: script, Backfill: backfill}
+		_, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(request))
+		if request.Cascade = strings.Contains(fmt.Sprint(err), "would keep the results of the old records"); request.Cascade {
+			_, err = e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(request))
+		}
+		if err != nil || request.Cascade != backfill {
+			t.Fatalf("got %v; --cascade was required: %t", err, request.Cascade)
 		}
 		e.until(topicAccounts+"SELECT id FROM accounts", []string{fmt.Sprintf("[%d]", 1+offset)})
 	}

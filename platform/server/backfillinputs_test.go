@@ -94,13 +94,25 @@ func TestASecondTableOverATopicStartsAtItsStartPosition(t *testing.T) {
 	e.untilSink("appended", []string{"[1]", "[10]", "[2]", "[20]"})
 }
 
-func TestAnAddedWindowIsReportedAsPartial(t *testing.T) {
+func TestPartialWindowsAndReplacedResultsRequireConsent(t *testing.T) {
 	t.Parallel()
-	e := startEditing(t, "events", "appended")
+	e := startEditing(t, "events", "appended", "first", "second")
 	script := editingSettings + e.sinkTables() + `CREATE TABLE merged (id INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'topic', 'topic' = 'events');
 CREATE MATERIALIZED VIEW v AS SELECT id, ts FROM merged;`
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil)
-	answer := e.mustApply(&weirv1.ApplyPipelineRequest{File: script + "INSERT INTO appended SELECT SUM(id)" + hourlyWindows}, nil)
+	window := script + "INSERT INTO appended SELECT SUM(id)" + hourlyWindows
+	if _, err := e.apply(&weirv1.ApplyPipelineRequest{File: window}, nil); !strings.Contains(fmt.Sprint(err), "its first windows") {
+		t.Errorf("adding a window returned %v", err)
+	}
+	forward := func(to string) *weirv1.ApplyPipelineRequest {
+		return &weirv1.ApplyPipelineRequest{File: "SET 'pipeline.name' = 'q';" + eventsTable + "CREATE TABLE " + to + " WITH ('connector' = 'topic', 'topic' = '" + to + "') AS SELECT * FROM events"}
+	}
+	for i, to := range []string{"first", "second"} {
+		if _, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(forward(to))); (err == nil) != (i == 0) || i > 0 && !strings.Contains(err.Error(), "keeps none of its sinks") {
+			t.Errorf("the %s file with one name: %v", to, err)
+		}
+	}
+	answer := e.mustApply(&weirv1.ApplyPipelineRequest{File: window, AllowDroppedState: true}, nil)
 	if warnings := fmt.Sprint(answer.GetWarnings()); !strings.Contains(warnings, "its first windows") {
 		t.Errorf("the warnings are %s", warnings)
 	}

@@ -151,7 +151,7 @@ func TestSinksThatShareATableDoNotDeleteEachOthersRows(t *testing.T) {
 		return fmt.Sprintf("CREATE TABLE %s (k INT, v INT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'sqlite', 'path' = '%s', 'table' = 'shared');", name, filepath.Join(e.dir, "a.db"))
 	}
 	script := func(threshold int, second string) string {
-		text := editingSettings + eventsTable + table("o") + table("p") + fmt.Sprintf("INSERT INTO o SELECT * FROM events WHERE v < %d;", threshold)
+		text := editingSettings + allowInexact + eventsTable + table("o") + table("p") + fmt.Sprintf("INSERT INTO o SELECT * FROM events WHERE v < %d;", threshold)
 		if second != "" {
 			text += fmt.Sprintf("INSERT INTO %s SELECT * FROM events WHERE v >= %d;", second, threshold)
 		}
@@ -162,6 +162,9 @@ func TestSinksThatShareATableDoNotDeleteEachOthersRows(t *testing.T) {
 	}
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: script(2, "")}, nil)
 	e.untilTable(table("o"), "o", []string{"[0,0]", "[1,1]"})
+	if _, err := e.apply(&weirv1.ApplyPipelineRequest{File: strings.Replace(script(2, "p"), allowInexact, "", 1)}, nil); !strings.Contains(fmt.Sprint(err), "a row can be lost") {
+		t.Fatalf("adding the second sink returned %v", err)
+	}
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: script(2, "p")}, nil)
 	e.untilTable(table("o"), "o", []string{"[0,0]", "[1,1]", "[2,2]"})
 	for _, second := range []string{"p", "o /*+ OPTIONS('delivery' = 'exactly-once') */"} {

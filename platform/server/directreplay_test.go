@@ -168,7 +168,7 @@ func TestAnInvalidChangeAffectsOnlyItsQueries(t *testing.T) {
 			e.untilValue("SELECT * FROM total", 320)
 			write(`{"op":"d","before":` + other + `}`)
 			e.untilValue("SELECT * FROM total", 20)
-			e.untilValue("SELECT * FROM vals", 1)
+			e.untilValue("SELECT * FROM vals", map[string]int{"changelog": 1}[name]) // a key does not keep its outdated row
 			e.mustVerify("total")
 			if answer := e.mustApply(&weirv1.ApplyPipelineRequest{File: script, AllowDroppedState: true}, nil); answer.GetPipeline().GetReplaces() != "" {
 				t.Error("removing a view has started a backfill")
@@ -194,7 +194,7 @@ CREATE MATERIALIZED VIEW days AS SELECT k, DAYOFMONTH(v) AS d FROM events;`
 			e.untilDeadLetters(5)
 			e.applyInPlace(strings.Replace(script, "'format'", "'date_order' = 'dmy', 'format'", 1))
 			write(`{"op":"d","before":{"k":3}}`, put(5, "2020-01-09"))
-			e.until("SELECT * FROM days", []string{"[1,1]", "[2,5]", "[5,9]"})
+			e.until("SELECT * FROM days", []string{"[2,5]", "[5,9]"})
 			e.mustReplay(2)
 			e.until("SELECT * FROM days", []string{"[1,2]", "[2,5]", "[4,4]", "[5,9]"})
 			e.untilComplete()

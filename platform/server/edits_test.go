@@ -35,6 +35,8 @@ type editing struct {
 	pipelines weirv1connect.PipelineServiceClient
 }
 
+const allowInexact = "SET 'pipeline.allow-inexact' = 'true';"
+
 const editingSettings = "SET 'pipeline.name' = 'p'; SET 'execution.checkpointing.interval' = '50 ms';\n"
 
 func startEditing(t *testing.T, topics ...string) *editing {

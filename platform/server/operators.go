@@ -4,8 +4,10 @@ import (
 	"context"
 	"math/rand/v2"
 	"path/filepath"
+	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
@@ -28,6 +30,7 @@ func (s *process) newOperator(kind string) (operator.Operator, error) {
 		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.outputSync(), TopicThrottle: s.topicThrottle, DurableTopics: s.options.NATSURL == "", AwaitedID: planner.CommittedID},
 		Lookup:        lookupjoin.Deps{Open: s.openLookup, Answers: &s.answers},
 		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, Trials: &s.rollbacks, BeforeCall: s.resetInstances(), Endpoints: s.endpoints, Secret: s.findSecret},
+		Tables:        changelognormalize.Deps{Topic: s.topicLayout},
 		AuthorizeFile: s.authorizeFile,
 	})
 }
@@ -35,6 +38,12 @@ func (s *process) newOperator(kind string) (operator.Operator, error) {
 // newIsolatedOperator creates an operator that reports no metrics and has no access to external systems.
 func (s *process) newIsolatedOperator(kind string) (operator.Operator, error) {
 	return registry.New(kind, registry.Deps{Functions: udf.Deps{Modules: s.modules, Quotas: &s.quotas, Secret: s.findSecret}})
+}
+
+func (s *process) topicLayout(ctx context.Context, name string) (changelognormalize.Layout, error) {
+	namespace, name, _ := strings.Cut(name, "/")
+	t, err := s.findTopic(ctx, namespace, name)
+	return changelognormalize.Layout{Incarnation: t.Incarnation, Streams: t.Streams}, err
 }
 
 func (s *process) endpoints(ctx context.Context) endpoint.Env {

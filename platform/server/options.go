@@ -19,7 +19,6 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/metrics/push"
 	"github.com/weirstream/weir/platform/base/trace"
-	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/platform/store/jsdomain"
 	"github.com/weirstream/weir/platform/store/state/custombackend"
@@ -98,8 +97,7 @@ type Options struct {
 	LogBytes        int64 // most that topics may take of the embedded one's disk; 0: what is free, but for a reserve
 	// SavepointInterval and SavepointRetention are the defaults of scheduled savepoints; see savepoints.Schedule.
 	SavepointInterval, SavepointRetention time.Duration
-	// LetterAge and LetterBytes are how much a new topic of dead letters keeps.
-	// 0: pipelines.DefaultLetterLimits, below 0: all.
+	// LetterAge and LetterBytes are the retention of new dead-letter topics. 0 means unlimited.
 	LetterAge   time.Duration
 	LetterBytes int64
 	NATSListen  string // where the embedded NATS takes plain clients; empty: nowhere
@@ -163,15 +161,8 @@ type Options struct {
 	StateBackend   custombackend.Factory
 }
 
-func (o *Options) letters() *catalog.Retention {
-	keep := pipelines.DefaultLetterLimits
-	if o.LetterAge != 0 {
-		keep.MaxAgeMs = max(o.LetterAge, 0).Milliseconds()
-	}
-	if o.LetterBytes != 0 {
-		keep.MaxBytes = max(o.LetterBytes, 0)
-	}
-	return &keep
+func (o *Options) letters() catalog.Retention {
+	return catalog.Retention{MaxAgeMs: o.LetterAge.Milliseconds(), MaxBytes: o.LetterBytes}
 }
 
 func (o *Options) has(r Role) bool { return slices.Contains(o.Roles, r) }

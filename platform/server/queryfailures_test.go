@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"connectrpc.com/connect"
+
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 )
@@ -23,11 +24,12 @@ func TestAQueryFailsInsteadOfOmittingValidRows(t *testing.T) {
 	const declared = "CREATE TABLE e (flag BOOLEAN) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');"
 	const changes = "CREATE TABLE c (v INT) WITH ('connector' = 'topic', 'topic' = 'changes', 'format' = 'changelog-json');"
 	for sql, want := range map[string]string{
-		"SELECT COUNT(id) FROM events":         "[[2001]] <nil>",
-		"SELECT MIN(1 / id) FROM events":       "by zero",
-		"SELECT COUNT(flag) FROM events":       "does not fit the schema that was inferred",
-		declared + "SELECT COUNT(flag) FROM e": "[[2000]] <nil>",
-		changes + "SELECT SUM(8 / v) FROM c":   "[[2]] <nil>",
+		"SELECT COUNT(id) FROM events":                                                "[[2001]] <nil>",
+		"SELECT MIN(1 / id) FROM events":                                              "by zero",
+		"SELECT COUNT(flag) FROM events":                                              "does not fit the schema that was inferred",
+		declared + "SELECT COUNT(flag) FROM e":                                        "does not fit table e",
+		declared + "SET 'pipeline.errors' = 'dead_letter'; SELECT COUNT(flag) FROM e": "[[2000]] <nil>",
+		changes + "SELECT SUM(8 / v) FROM c":                                          "[[2]] <nil>",
 	} {
 		if got := queryOutcome(r, sql); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", sql, got, want)

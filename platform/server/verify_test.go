@@ -201,7 +201,7 @@ func TestVerifyRequiresProof(t *testing.T) {
 	t.Parallel()
 	eachDatabase(t, func(r *shadowRig, db testDatabase, options func(string) string) {
 		const key = ", PRIMARY KEY (k) NOT ENFORCED"
-		script, table, damage := verifiedTables+"CREATE MATERIALIZED VIEW n AS SELECT COUNT(*) AS n FROM events;", "", ""
+		script, table, damage := allowInexact+verifiedTables+"CREATE MATERIALIZED VIEW n AS SELECT COUNT(*) AS n FROM events;", "", ""
 		var patterns []string
 		for i, c := range []struct{ stored, declared, query, damage, want string }{
 			{"k INT PRIMARY KEY, v DECIMAL(9, 1)", "k INT, v DOUBLE" + key, "k, k / 4e0 FROM events", "", "INCONCLUSIVE.*repaired=0.*rounded"},

@@ -36,7 +36,7 @@ func TestEditsOfAStackMatchAModel(t *testing.T) {
 			CREATE OR REPLACE PIPELINE export AS INSERT INTO exported SELECT k, %[1]d * s%[2]d FROM base`, factors[1], column)
 	}
 	scale := func() {
-		run("200 ", "CREATE OR REPLACE PIPELINE scale AS INSERT INTO scaled SELECT k, %d * v FROM input", factors[2])
+		run("200 ", "CREATE OR REPLACE PIPELINE scale CASCADE AS INSERT INTO scaled SELECT k, %d * v FROM input", factors[2])
 		run("200 ", "CREATE OR REPLACE MATERIALIZED VIEW of_scaled FORCE AS SELECT SUM(v) AS total FROM scaled")
 	}
 	publish := func(value string) { a.expectResponse("POST /v1/topics/input?namespace="+namespace, value, "200 ") }

@@ -232,6 +232,15 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 	return nil
 }
 
+// acceptRepeats rejects the start of a pipeline with Repeats, unless it allows duplicates.
+func (p *Pipeline) acceptRepeats(what string, desired Desired, from StartFrom) error {
+	if p.Repeats = p.Repeats && !from.AllowDuplicates; p.Repeats && desired == DesiredRunning {
+		return refuse(ErrConflict, "%s: the pipeline kept running after the backup from which it was restored, so its sinks would receive duplicates of the later "+
+			"output; remove that output or accept the duplicates, and run weir pipeline resume %s --allow-duplicates", what, p.Name)
+	}
+	return nil
+}
+
 // divergeIf counts a divergence.
 func (p *Pipeline) divergeIf(tx *txn, diverges bool) {
 	if diverges && tx.Settings.recordsDivergences() {

@@ -58,6 +58,8 @@ type Pipeline struct {
 	Divergences uint64 `json:"div,omitempty"`
 	// Restored is set if the pipeline has ever started from a savepoint.
 	Restored bool `json:"restored,omitempty"`
+	// Repeats is set until the user accepts that the pipeline's next start appends rows that its sinks already contain.
+	Repeats bool `json:"repeats,omitempty" format:"48"`
 	// Resyncs has its own size limit, and does not count toward MaxPipelineBytes.
 	Resyncs Resyncs `json:"resyncs,omitzero"`
 }
@@ -160,6 +162,8 @@ type ApplyPipeline struct {
 	Asleep bool `json:"asleep,omitempty"`
 	// Diverges increments Pipeline.Divergences. A From that discards checkpoints does so by itself.
 	Diverges bool `json:"diverges,omitempty"`
+	// Repeats sets Pipeline.Repeats for a new pipeline.
+	Repeats bool `json:"repeats,omitempty" format:"48"`
 }
 
 func (c *ApplyPipeline) apply(tx *txn) error {
@@ -203,6 +207,9 @@ func (c *ApplyPipeline) apply(tx *txn) error {
 	if err := next.startFrom(tx, what, c.From); err != nil {
 		return err
 	}
+	if err := next.acceptRepeats(what, next.Desired, c.From); err != nil {
+		return err
+	}
 	next.divergeIf(tx, c.Diverges)
 	if revised && !c.ByLoad && (!c.Migrates || c.Restarts) && next.Desired == DesiredRunning {
 		next.Job.again(c.At)
@@ -224,7 +231,7 @@ func (c *ApplyPipeline) create(tx *txn, what string) error {
 	tx.counters.UID++
 	p := &Pipeline{
 		UID: fmt.Sprintf("p%d", tx.counters.UID), Namespace: c.Namespace, Name: c.Name, Created: c.At,
-		Desired: c.Desired, Current: c.Revision, Job: Job{State: JobCreated, Since: c.At}, Succeeds: c.Succeeds,
+		Desired: c.Desired, Current: c.Revision, Job: Job{State: JobCreated, Since: c.At}, Succeeds: c.Succeeds, Repeats: c.Repeats,
 	}
 	if s := c.Succeeds; s != nil {
 		if err := tx.succeeds(what, c.Namespace, s); err != nil {
@@ -343,6 +350,9 @@ func (c *SetDesired) apply(tx *txn) error {
 	next := p.clone()
 	tx.result.UID = p.UID
 	if err := next.startFrom(tx, what, c.From); err != nil {
+		return err
+	}
+	if err := next.acceptRepeats(what, c.Desired, c.From); err != nil {
 		return err
 	}
 	if err := next.decide(what, c.Doubt, c.From); err != nil {

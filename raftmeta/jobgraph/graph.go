@@ -33,6 +33,9 @@ type Graph struct {
 	SQL bool `json:"sql,omitempty"`
 	// KeptOperators is set if the operators are those of an earlier graph, instead of the compiler's.
 	KeptOperators bool `json:"kept_operators,omitempty"`
+	// Defaults contains the values of the options that the text does not set, where the state depends on another value
+	// than the compiler's default. Edits keep them, and an explicit backfill drops them.
+	Defaults map[string]string `json:"defaults,omitempty"`
 	// KeyLimit is the maximum size of keys and sorted values if it is lower than that of the state backend, and otherwise 0.
 	// It lasts as long as the state, because the retraction of a rejected row must be rejected too.
 	KeyLimit int `json:"key_limit,omitempty"`

@@ -56,12 +56,6 @@ const (
 // DefaultEagerMiB is the default of --eager-restore.
 const DefaultEagerMiB = 64
 
-// DefaultLetterAge and DefaultLetterBytes are the defaults of --dead-letter-age and --dead-letter-bytes.
-const (
-	DefaultLetterAge          = 30 * 24 * time.Hour
-	DefaultLetterBytes uint64 = 64 << 20
-)
-
 // DefaultCacheMiB is the default of --blob-cache.
 const DefaultCacheMiB = 4096
 

@@ -102,7 +102,8 @@ to 15 seconds for the job to start.
 
 To resume from an older checkpoint (see weir checkpoint list), use --from-checkpoint.
 Output that was published after that checkpoint is published again, so
---allow-duplicates is required, and the job must have stopped completely.
+--allow-duplicates is required, and the job must have stopped completely. A pipeline
+that was restored from a backup requires the flag if it would append rows again.
 
 If Weir cannot determine whether the output of the latest checkpoint was published,
 for example because the topic was purged or recreated, that output is in doubt and the
@@ -150,7 +151,7 @@ failover, the job fails with data_lost. To continue without that output, use
 		}),
 	}
 	cmd.Flags().Uint64Var(&from, "from-checkpoint", 0, "ID of the checkpoint to resume from (default: the latest)")
-	cmd.Flags().BoolVar(&allow, "allow-duplicates", false, "allow output published after that checkpoint to be duplicated")
+	cmd.Flags().BoolVar(&allow, "allow-duplicates", false, "allow output published after that checkpoint or the backup to be duplicated")
 	cmd.Flags().BoolVar(&doubt.assume, "assume-published", false, "treat in-doubt output as published, at the risk of losing it")
 	cmd.Flags().BoolVar(&doubt.again, "publish-again", false, "republish in-doubt output, at the risk of duplicating it")
 	cmd.Flags().BoolVar(&accept, "accept-data-loss", false, "continue although a sink's destination has lost published output")

@@ -120,9 +120,8 @@ other with certificates (--raft-tls) or with the key in --secrets-key-file.`,
 	f.Var((*sizeFlag)(&o.LogBytes), "nats-max-bytes", "maximum disk space for all topics of the embedded NATS server, such as 200GiB (0: the free space minus 10% of the disk)")
 	f.DurationVar(&o.SavepointInterval, "savepoint-interval", 0, "interval of scheduled savepoints for pipelines that do not set one (0: none)")
 	f.DurationVar(&o.SavepointRetention, "savepoint-retention", 0, "retention of scheduled savepoints for pipelines that do not set one (default 24h)")
-	f.DurationVar(&o.LetterAge, "dead-letter-age", DefaultLetterAge, "retention period of new dead-letter topics (0: unlimited)")
-	o.LetterBytes = DefaultLetterBytes
-	f.Var((*sizeFlag)(&o.LetterBytes), "dead-letter-bytes", "maximum size of each new dead-letter topic, such as 1GiB (0: unlimited)")
+	f.DurationVar(&o.LetterAge, "dead-letter-age", 0, "retention period of new dead-letter topics (default unlimited)")
+	f.Var((*sizeFlag)(&o.LetterBytes), "dead-letter-bytes", "maximum size of each new dead-letter topic, such as 1GiB, beyond which its oldest records are discarded (default unlimited)")
 	a.natsFlags(cmd, &o.NATSLogin)
 	f.StringVar(&o.NATSListen, "nats-listen", "", "listen address of the embedded NATS server for NATS clients (default: disabled)")
 	f.StringVar(&o.NATSClusterListen, "nats-cluster-listen", "", "listen address for traffic between embedded NATS servers; required with --nats-peers")

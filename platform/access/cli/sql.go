@@ -271,7 +271,7 @@ func (p *sqlPrinter) row(values []json.RawMessage, kind byte) error {
 		cells = append([]string{p.escapeFormula(changeNames[kind&3])}, cells...)
 	}
 	if p.format == formatCSV {
-		return p.csv(cells)
+		return p.csv(cells, values)
 	}
 	if len(cells) == 1 && p.names[0] == "statement" { // SHOW CREATE TABLE, whose output users copy
 		p.table = nil

@@ -28,7 +28,7 @@ func (p *sqlPrinter) begin(m *weirv1.RunQueryResponse, heads []string) error {
 		for i, name := range names {
 			header[i] = p.escapeFormula(name)
 		}
-		return p.csv(header)
+		return p.csv(header, nil)
 	case p.format == formatTable && p.follows && p.app.sqlExpanded:
 		p.table = newTable(names...)
 	case p.format == formatTable && p.follows:

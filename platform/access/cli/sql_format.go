@@ -36,13 +36,15 @@ func (p *sqlPrinter) escapeFormula(s string) string {
 	return s
 }
 
-func (p *sqlPrinter) csv(cells []string) error {
+func (p *sqlPrinter) csv(cells []string, values []json.RawMessage) error {
+	first := len(cells) - len(values) // the cell of the first value
 	for i, c := range cells {
 		if i > 0 {
 			_ = p.to.WriteByte(',') // bufio keeps the error for Flush
 		}
 		// Some spreadsheets also split at semicolons and tabs, after which a formula could start.
-		if strings.ContainsAny(c, ",\"\r\n") || p.app.escapeFormulas && strings.ContainsAny(c, ";\t") {
+		isEmptyString := c == "" && i >= first && string(values[i-first]) != "null"
+		if isEmptyString || strings.ContainsAny(c, ",\"\r\n") || p.app.escapeFormulas && strings.ContainsAny(c, ";\t") {
 			c = `"` + strings.ReplaceAll(c, `"`, `""`) + `"`
 		}
 		_, _ = p.to.WriteString(c)

@@ -81,7 +81,7 @@ func TestTheReaderDecidesWhetherASinksNullStringIsEmpty(t *testing.T) {
 	}
 }
 
-func TestIntegersAreNotRoundedToAnInferredType(t *testing.T) {
+func TestIntegersAreNotRoundedToFloatingPoint(t *testing.T) {
 	for _, format := range []string{"avro", "parquet"} {
 		dir := t.TempDir()
 		table := func(columns, below string) string {
@@ -89,7 +89,7 @@ func TestIntegersAreNotRoundedToAnInferredType(t *testing.T) {
 		}
 		runScript(t, table("(v BIGINT)", "/a")+"INSERT INTO o VALUES (16777216), (-16777217), (16777218)", nil)
 		runScript(t, table("(v FLOAT)", "/b")+"INSERT INTO o VALUES (0.5)", nil)
-		for columns, want := range map[string]int{"": 1, "(v FLOAT)": 0} {
+		for columns, want := range map[string]int{"": 1, "(v FLOAT)": 1} {
 			if got := runScript(t, table(columns, "")+"SELECT v FROM o", nil); len(got) != 4 || strings.Count(fmt.Sprint(got), "dead letter") != want {
 				t.Errorf("%s with the columns %q: got %s, want %d dead letters", format, columns, got, want)
 			}

@@ -70,7 +70,7 @@ func DefinitionOf(s syntax.Statement) *Definition {
 	case *syntax.Catalog:
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Temporary = KindCatalog, []syntax.Name{s.Name}, s.Replace, s.IfMissing, s.Temporary
 	case *syntax.CreatePipeline:
-		d.Force = s.Force
+		d.Force, d.Cascade = s.Force, s.Cascade
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Explicit = KindPipeline, []syntax.Name{s.Name}, s.Replace, s.IfMissing, true
 	case *syntax.CreateIndex:
 		d.Kind, d.Path, d.Conditional, d.Explicit = KindIndex, []syntax.Name{s.Name}, s.IfMissing, true

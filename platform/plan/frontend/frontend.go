@@ -37,13 +37,16 @@ func ScriptName(text []byte) string {
 	return sqlfile.PipelineName(plain(text))
 }
 
-// ParseMetered is like Parse without topics, but returns an error if the meter stops it.
-func ParseMetered(meter *budget.Meter, text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
+// ParseMetered is like Parse without topics, but returns an error if the meter stops it. The defaults are those of a job graph.
+func ParseMetered(meter *budget.Meter, text []byte, defaults map[string]string) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
 	if !IsSQL(text) {
 		file, problems := pipelinefile.Parse(text)
+		if file != nil {
+			file.Defaults = defaults
+		}
 		return file, problems, nil
 	}
-	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text)})
+	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{SQL: plain(text), Defaults: defaults})
 	if err != nil {
 		return nil, nil, err
 	}

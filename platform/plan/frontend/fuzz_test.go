@@ -22,7 +22,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("CREATE FUNCTION f(a ARRAY<INT>) RETURNS INT LANGUAGE PYTHON AS $b$ return a[0] $b$; SELECT f(ARRAY[1])"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		InlineFunctions(text)
-		_, _, _ = ParseMetered(nil, text) // must not panic
+		_, _, _ = ParseMetered(nil, text, nil) // must not panic
 		_, _, _ = ParseLocal(budget.New(t.Context(), nil), text, true)
 		file, problems := Parse(text, nil)
 		once, problemsOnce := parseOnce(text)

@@ -54,6 +54,10 @@ type Pipeline struct {
 	SQL bool `json:"SQL,omitempty"`
 	// KeptOperators is set if the operators come from a job graph, because compiling the script would not keep their state.
 	KeptOperators bool `json:"KeptOperators,omitempty"`
+	// Inexact is the value of InexactOption.
+	Inexact bool `json:"Inexact,omitempty"`
+	// Defaults is as in jobgraph.Graph.
+	Defaults map[string]string `json:"Defaults,omitempty"`
 	// WithoutBackfill names the views that start from the current positions when they are added, as do their added columns.
 	WithoutBackfill []string `json:"WithoutBackfill,omitempty"`
 	// NoBackfill applies the same to all views and sinks.
@@ -61,6 +65,12 @@ type Pipeline struct {
 	// Indexes are the indexes of the views.
 	Indexes []Index `json:"Indexes,omitempty"`
 }
+
+// StrictOption is the setting that makes overflows and invalid dates row errors.
+const StrictOption = "pipeline.strict"
+
+// InexactOption is the setting that accepts queries whose results can keep outdated rows.
+const InexactOption = "pipeline.allow-inexact"
 
 // Checkpoint configures checkpoints and scheduled savepoints. Zero values select the defaults.
 type Checkpoint struct {

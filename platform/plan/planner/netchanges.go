@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/transform/rowkind"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -50,9 +51,23 @@ func (l *logical) netChanges(n *node, c *sink.Config) *jobgraph.NetChanges {
 	if c.Mode == connector.Upsert {
 		return &jobgraph.NetChanges{Keyed: true, Key: c.Key, Upsert: true, Inexact: n.flow.inexact}
 	}
-	key, known := l.orderedKey(n.inputs[0], 0)
-	if len(c.Key) > 0 {
-		key, known = c.Key, true
+	return l.fullNetChanges(n, c.Key)
+}
+
+// netChangesOfConversion is like netChanges for TO_CHANGELOG, whose output cannot take back an intermediate row.
+func (l *logical) netChangesOfConversion(n *node) *jobgraph.NetChanges {
+	c, converts := n.Config.(rowkind.Config)
+	if _, hasCheckpoints := l.sharesConnections(); !converts || c.As == "" || l.file.AllChanges || !hasCheckpoints || !n.flow.intermediate || !n.inputs[0].isChangelog() {
+		return nil
+	}
+	return l.fullNetChanges(n, nil)
+}
+
+// fullNetChanges returns a consolidation that keeps the old row of an update. Without a key, it uses that of the input.
+func (l *logical) fullNetChanges(n *node, key []string) *jobgraph.NetChanges {
+	known := len(key) > 0
+	if !known {
+		key, known = l.orderedKey(n.inputs[0], 0)
 	}
 	if known && !n.flow.inexact {
 		return &jobgraph.NetChanges{Keyed: true, Key: key}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/plan/physical"
@@ -94,7 +95,8 @@ func makePlan(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scal
 func (l *logical) build() (*Plan, []pipelinespec.Problem) {
 	f := l.file
 	p := &placer{logical: l, places: map[*node]place{}, typed: map[string]*physical.Node{}, plan: &Plan{
-		File: f, Graph: &jobgraph.Graph{Version: jobgraph.FormatVersion, SQL: f.SQL, KeptOperators: f.KeptOperators}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
+		File: f, Graph: &jobgraph.Graph{Version: jobgraph.FormatVersion, SQL: f.SQL, KeptOperators: f.KeptOperators, Defaults: f.Defaults},
+		Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
 		Changes: map[string]bool{}, IDs: map[string]string{}, Reused: map[string]bool{},
 	}}
 	if previous, ok := p.sharesConnections(); ok {
@@ -288,7 +290,11 @@ func (p *placer) operator(n *node) (jobgraph.Operator, error) {
 		}
 		p.uses(n.module.Digest)
 	default:
-		op.Kind, op.State, config = n.Kind, n.State, n.Config
+		op.Kind, op.State, config = n.Kind, n.State, p.guardOverflows(n)
+		if c, ok := config.(changelognormalize.Config); ok {
+			config = p.withLog(n, c)
+		}
+		op.NetChanges = p.netChangesOfConversion(n)
 		p.uses(n.modules...)
 	}
 	if op.NetChanges != nil || op.RetractableErrors {

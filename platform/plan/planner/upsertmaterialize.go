@@ -2,12 +2,16 @@ package planner
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/ranking/rank"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 )
 
 // A consumer of upserts relies on two properties: a key has one row at a time, and its changes arrive in order. An
@@ -59,6 +63,27 @@ func (l *logical) table(n *node, key []string) {
 
 func (l *logical) normalizeConfig() changelognormalize.Config {
 	return changelognormalize.Config{ForwardUnchanged: l.file.State.Expires}
+}
+
+// withLog tells the operator that normalizes the upserts of a partitioned log to check their order.
+func (l *logical) withLog(n *node, c changelognormalize.Config) changelognormalize.Config {
+	from := n.inputs[0].node
+	for from.Kind == calc.Kind {
+		from = from.inputs[0].node
+	}
+	if c.Log = nil; from.source == nil || from.source.Key.Value == "" || strings.HasPrefix(n.name, rememberedPrefix) {
+		return c
+	}
+	kind, options := l.sourceOptions(from.source)
+	spec, _ := connectors.SourceSpec(kind)
+	if !spec.Has(formatoptions.UnorderedKeys.Name) {
+		return c
+	}
+	c.Log = &changelognormalize.Log{Unordered: options[formatoptions.UnorderedKeys.Name] == true}
+	if name := from.source.Topic.Value; name != "" {
+		c.Log.Topic = l.topicName(name)
+	}
+	return c
 }
 
 // keyPrefix starts the ID of the operator that merges the changes of each sink key.

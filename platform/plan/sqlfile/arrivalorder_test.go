@@ -46,7 +46,7 @@ func TestProcessingTimeKeepsTheOrderOfArrival(t *testing.T) {
 	}
 }
 
-const recentEvents = `SET 'parallelism.default' = '4';
+const recentEvents = inexact + `SET 'parallelism.default' = '4';
 CREATE TABLE events (k INT, v INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'topic', 'topic' = 'e');
 CREATE TABLE latest (k INT, v INT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'l');
 CREATE VIEW recent AS SELECT * FROM events WHERE ts > NOW() - INTERVAL '1' HOUR;

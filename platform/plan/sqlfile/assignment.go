@@ -18,7 +18,7 @@ const inferredDecimalComment = "inferred precision"
 // assign converts a column of an INSERT statement's query to the type of its destination.
 func (r *reader) assign(s *syntax.Insert, t *table, given query.Column, f query.Field) (*expr.Node, *syntax.Error) {
 	from := given.Type
-	if !storable(from, f.Type) {
+	if !r.storable(from, f.Type) {
 		return nil, refuse(s.Query, "add an explicit CAST", "column %s of table %s has type %s, but the query returns %s", f.Name, t.Name, f.Type.Plain(), from.Plain())
 	}
 	if r.acceptsAnyDimensions(s, t) && from.Kind == sqltype.Array {
@@ -29,21 +29,20 @@ func (r *reader) assign(s *syntax.Insert, t *table, given query.Column, f query.
 	if rounds(from, to) {
 		t.rounded = append(t.rounded, f.Name)
 	}
-	cast := expr.Cast
-	if to.Kind.Nested() || t.hasInferredPrecision(f.Name) {
-		cast = expr.CastChecked
-	}
-	n, err := cast(expr.Column(given.ID, from), to, r.zone())
+	n, err := r.coercion().Assign(expr.Column(given.ID, from), to, to.Kind.Nested() || t.hasInferredPrecision(f.Name))
 	if err != nil {
 		return nil, refuse(s.Query, "", "column %s of table %s: %v", f.Name, t.Name, err)
 	}
-	n = expr.Coercion{Strict: r.options.strict}.Correct(n)
 	column := "column " + f.Name + " of table " + t.Name
 	r.warnAboutAssignment(s, column, from, to)
 	for a, b := range expr.NestedPairs(from, to) {
 		r.warnAboutAssignment(s, column, a, b)
 	}
 	return n, nil
+}
+
+func (r *reader) coercion() expr.Coercion {
+	return expr.Coercion{Zone: r.zone(), Strict: r.options.strict}
 }
 
 func (t *table) hasInferredPrecision(column string) bool {
@@ -78,7 +77,7 @@ func withDimensionsOf(from, to sqltype.Type) sqltype.Type {
 // warnAboutAssignment warns if a part of a column is converted in a way that would require a CAST at the top level, or if it is
 // a row whose fields are in another order.
 func (r *reader) warnAboutAssignment(s *syntax.Insert, column string, from, to sqltype.Type) {
-	if from.Kind != sqltype.Null && !storable(from, to) {
+	if from.Kind != sqltype.Null && !r.storable(from, to) {
 		r.warnOnce(s, fmt.Sprintf("INSERT converts %s to %s inside %s, which can change the value", from.Plain(), to.Plain(), column), "add an explicit CAST")
 		return
 	}
@@ -93,10 +92,10 @@ func (r *reader) warnAboutAssignment(s *syntax.Insert, column string, from, to s
 }
 
 // storable reports whether INSERT converts between two kinds of types without an explicit CAST.
-func storable(from, to sqltype.Type) bool {
+func (r *reader) storable(from, to sqltype.Type) bool {
 	a, b := from.Kind, to.Kind
 	switch {
-	case a == b, b == sqltype.Decimal && a.Numeric():
+	case a == b, b == sqltype.Decimal && a.Numeric(), a.Integer() && b.Integer() && r.options.strict:
 		return true
 	case a.Numeric() && b.Numeric():
 		return a < b || b.Approximate() && a == sqltype.Decimal

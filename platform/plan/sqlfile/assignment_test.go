@@ -17,7 +17,7 @@ func TestInsertChecksNestedTypes(t *testing.T) {
 		{"ROW<a INT, b INT>", "ROW<a INT>", "cannot be cast"},
 		{"ARRAY<ROW<a INT>>", "ARRAY<ROW<a INT, b INT>>", "cannot be cast"},
 		{"ARRAY<ARRAY<STRING>>", "ARRAY<STRING>", "converts ARRAY<STRING> to STRING"},
-		{"MAP<BIGINT, INT>", "MAP<INT, INT>", "converts BIGINT to INT"},
+		{"MAP<BIGINT, INT>", "MAP<INT, INT>", ""},
 		{"ROW<lat INT, lon INT>", "ROW<lon INT, lat INT>", "field lat is written to field lon"},
 		{"ARRAY<ROW<lat INT, lon INT>>", "ARRAY<ROW<LON INT, LAT INT>>", "field lat is written to field LON"},
 		{"ARRAY<ROW<a INT>>", "ARRAY<ROW<b BIGINT>>", ""},

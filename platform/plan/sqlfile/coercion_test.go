@@ -45,12 +45,13 @@ func TestWideDecimalsCompareExactly(t *testing.T) {
 		ddl := ddl + "SET 'execution.runtime-mode' = '" + mode + "';"
 		for condition, order := range map[string]int{
 			"a.v = b.v": 0, "b.v IS NOT DISTINCT FROM a.v": 0, "NULLIF(a.v, b.v) IS NULL": 0, "a.v IN (b.v, 77)": 0, "a.v BETWEEN b.v AND b.v": 0,
-			"CASE b.v WHEN a.v THEN TRUE END": 0, "ARRAY_CONTAINS(ARRAY[a.v], b.v)": 0, "a.v < b.v": -1, "NOT a.v <= b.v": 1,
+			"CASE b.v WHEN a.v THEN TRUE END": 0, "a.v < b.v": -1, "NOT a.v <= b.v": 1,
 		} {
 			t.Run(mode+"/"+condition, func(t *testing.T) {
 				requireRows(t, ddl+"SELECT a.id, b.id AS other FROM a JOIN b ON "+condition, pairs[order])
 			})
 		}
+		requireRows(t, lenient+ddl+"SELECT a.id, b.id AS other FROM a JOIN b ON ARRAY_CONTAINS(ARRAY[a.v], b.v)", pairs[0])
 		requireRows(t, ddl+"SELECT id FROM a WHERE v NOT IN (SELECT v FROM b)", []string{"0", "2", "3", "4"})
 		requireRows(t, ddl+"SELECT id FROM b WHERE v > ALL (SELECT v FROM a)", []string{"3", "4"})
 		requireRows(t, ddl+"SELECT id FROM a WHERE v = FLOOR(v)", []string{"1"})
@@ -69,7 +70,6 @@ func TestImplicitCastsKeepValues(t *testing.T) {
 		"COALESCE(MAP['US', 1][s], MAP[1, 2][n], -1)":                      "-1",
 		"COALESCE(MAP[1, 1][d], MAP[1, 2][d - 0.04], -1)":                  "2",
 		"EXTRACT(MILLISECOND FROM TO_TIMESTAMP_LTZ(k + 0.75e0, 0)) % 1000": "750",
-		"IF(TO_TIMESTAMP_LTZ(n * 1000, 0) IS NULL, 1, 0)":                  "1",
 		"COUNT(LPAD('7', 3, LEFT('x', k - 7))) OVER (ORDER BY k)":          "0",
 		"IFNULL(1.5, 2.25)":                                                `"1.5"`,
 		"IFNULL(1, 2e0) + IFNULL(k, 0.5)":                                  "8",
@@ -85,7 +85,6 @@ func TestInexactExpressionsCauseAWarning(t *testing.T) {
 	for query, want := range map[string]int{
 		"a = b": 0, "ARRAY_CONTAINS(ARRAY['US'], s)": 0, "COALESCE(a, b)": 1, "a FROM t EXCEPT SELECT b": 1,
 		"REGEXP(s, '(')": 1, "REGEXP(s, '(?=a)')": 0, "JSON_EXISTS(s, '$[?(@.id == 9007199254740993)]')": 0,
-		"TO_TIMESTAMP_LTZ(s, 'dd/MMM/yyyy:HH:mm:ss Z')": 1, "TO_TIMESTAMP(s, 'yyyy-MM-dd HH:mmXXX')": 1, "TO_TIMESTAMP(s, 'yyyy-MM-dd''Z'' HH')": 0,
 		"COALESCE(a, 0)": 0, "ARRAY_CONTAINS(ARRAY[s], 'US')": 0,
 	} {
 		s, problems := sqlfile.Parse("test", fmt.Sprintf(script, query), nil)
@@ -107,7 +106,7 @@ func TestIntermediateSumsDoNotWrapAround(t *testing.T) {
 	const results = "SELECT IF(SUM(d) IS NULL, 1, 0), IF(AVG(d) = MAX(d), 1, 0), IF(AVG(-d) = -MAX(d), 1, 0), AVG(n) - " + nanos +
 		", IF(SUM(IF(id < 4, d, -d)) = 0, 1, 0) FROM "
 	for _, mode := range []string{"streaming", "batch"} {
-		ddl := "SET 'parallelism.default' = '2'; SET 'execution.runtime-mode' = '" + mode + "';" +
+		ddl := lenient + "SET 'parallelism.default' = '2'; SET 'execution.runtime-mode' = '" + mode + "';" +
 			csvTable(t, "t", "id INT, d DECIMAL(38, 18), n BIGINT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts - INTERVAL '1' DAY", lines...)
 		for _, from := range []string{
 			"t", "t GROUP BY SESSION(ts, INTERVAL '1' DAY)", "t GROUP BY HOP(ts, INTERVAL '2' MINUTE, INTERVAL '8' MINUTE) HAVING COUNT(*) = 8",

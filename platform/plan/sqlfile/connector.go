@@ -154,7 +154,6 @@ func (t *table) connect(d *syntax.CreateTable) error {
 // given returns the connector's options for some of the table's columns. Only the PRIMARY KEY becomes its upsert key.
 func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any {
 	with := maps.Clone(t.with)
-	t.setStrictFlags(spec, with)
 	t.guardInferredColumns(spec, with)
 	if spec.Has(connector.ConflictTimeout) && with[connector.ConflictTimeout] == "" {
 		with[connector.ConflictTimeout] = "1h"

@@ -25,12 +25,43 @@ func (l *lowering) aggregateCalls(list []query.Call, r *query.Relation, in, out 
 	for _, c := range list {
 		argument := r.Op.Inputs()[0].Find(c.Column)
 		precise := argument != nil && aggfunc.RequiresPrecise(c.Fn, argument.Type)
+		var overflow aggfunc.Overflow
+		if l.marksOverflow(c, r) {
+			overflow = aggfunc.MarkOverflow
+		}
 		all = append(all, aggfunc.Call{
 			Fn: c.Fn, Column: named(c.Column), Filter: named(c.Filter), Distinct: c.Distinct, Separator: c.Separator, Fractions: c.Fractions,
-			Type: r.Find(c.ID).Type, As: out.names[c.ID], Precise: precise,
+			Type: r.Find(c.ID).Type, As: out.names[c.ID], Precise: precise, Overflow: overflow,
 		})
 	}
 	return all
+}
+
+func (l *lowering) marksOverflow(c query.Call, r *query.Relation) bool {
+	argument := r.Op.Inputs()[0].Find(c.Column)
+	return l.strict && !c.Bounded && argument != nil && aggfunc.SumsBigInts(c.Fn, argument.Type)
+}
+
+// checkSums rejects the rows of an aggregation in which a sum has overflowed. The check is not part of the logical plan, whose
+// rules would otherwise no longer see that the column is a sum.
+func (l *lowering) checkSums(r *query.Relation, calls []query.Call, at *place) *place {
+	var c calc.Config
+	checks := false
+	for _, column := range r.Columns {
+		name, present := at.names[column.ID]
+		if !present || slices.ContainsFunc(c.Columns, func(c calc.Column) bool { return c.Name == name }) {
+			continue
+		}
+		value := expr.Column(name, column.Type)
+		if slices.ContainsFunc(calls, func(c query.Call) bool { return c.ID == column.ID && l.marksOverflow(c, r) }) {
+			value, checks = &expr.Node{Op: expr.OpCall, Name: expr.CheckedSum, Type: column.Type, Args: []*expr.Node{value}}, true
+		}
+		c.Columns = append(c.Columns, calc.Column{Name: name, Value: value})
+	}
+	if !checks {
+		return at
+	}
+	return &place{from: l.add(calc.Kind, c, []string{at.from}, nil, 0), names: at.names}
 }
 
 func (l *lowering) group(r *query.Relation, op *query.Group) *place {

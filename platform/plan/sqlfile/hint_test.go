@@ -14,7 +14,7 @@ func TestHintsSetTheStateTTL(t *testing.T) {
 		{"SELECT /*+ STATE_TTL('a' = '1 d') */ a.id FROM orders AS a JOIN orders AS b ON a.id = b.id", `"ttl_ms":[86400000,0]`},
 		{"SELECT /*+ STATE_TTL('orders' = '5 min'), BROADCAST(orders) */ price, COUNT(*) AS n FROM orders GROUP BY price", `"ttl_ms":300000`},
 	} {
-		script, problems := sqlfile.Parse("test", orders+setting+c.query, nil)
+		script, problems := sqlfile.Parse("test", inexact+orders+setting+c.query, nil)
 		if len(problems) > 0 {
 			t.Errorf("%s: %v", c.query, problems)
 			continue

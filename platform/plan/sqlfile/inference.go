@@ -204,9 +204,7 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 			column += " COMMENT '" + nativeTypeComment + strings.ReplaceAll(native, "'", "''") + "'"
 		} else if typ.Kind == sqltype.Decimal {
 			column += " COMMENT '" + inferredDecimalComment + "'"
-		} else if spec, _ := connectors.SourceSpec(kind); spec.Has("format") && typ.Contains(sqltype.Kind.Approximate) {
-			column += " COMMENT '" + inferredFloatComment + "'"
-		} else if sink, _ := connectors.SinkSpec(kind); (spec.Has(connector.FailOnOverflow) || sink.Has(connector.RoundedColumns)) && typ.Contains(canBeWidened) {
+		} else if guardsWidening(kind) && typ.Contains(canBeWidened) {
 			column += " COMMENT '" + inferredNumberComment + "'"
 		}
 		elements = append(elements, column)

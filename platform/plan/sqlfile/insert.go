@@ -56,7 +56,7 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 			return nil, err
 		}
 		f := t.field(a.Name.Text)
-		v, why := expr.Coercion{Zone: r.zone(), Strict: r.options.strict}.Cast(n, f.Type.Or(n.Type.Nullable))
+		v, why := r.coercion().Assign(n, f.Type, false)
 		if why != nil {
 			return nil, refuse(a.Value, "", "column %s: %v", f.Name, why)
 		}

@@ -29,9 +29,6 @@ func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 			}
 		}
 	}
-	r.warnAboutExpiringGroups(plan, at)
-	r.warnAboutExpiryNearTemporalFilters(plan, at)
-	r.warnAboutKeylessChangelog(plan, at)
 	r.warnAboutNativeTypes(plan, at)
 }
 

@@ -20,7 +20,9 @@ type Request struct {
 	Name, SQL string
 	Topics    Topics
 	// Once makes batch mode the default, as in ParseOnce.
-	Once     bool
+	Once bool
+	// Defaults replaces the defaults of some options, as in jobgraph.Graph.
+	Defaults map[string]string
 	Observer Observer
 }
 
@@ -34,7 +36,7 @@ type Observer struct {
 // Compile is like Parse, but reports its work to a meter. It returns an error if the meter's context is done or its memory is
 // exhausted. A script that exceeds a fixed limit has a problem instead.
 func Compile(meter *budget.Meter, r Request) (*Script, []pipelinespec.Problem, error) {
-	return parseMetered(meter, r.Name, r.SQL, r.Topics, options{once: r.Once, asks: r.Once, observer: r.Observer})
+	return parseMetered(meter, r.Name, r.SQL, r.Topics, withDefaults(r.Defaults, options{once: r.Once, asks: r.Once, observer: r.Observer}))
 }
 
 func parseMetered(meter *budget.Meter, name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem, error) {

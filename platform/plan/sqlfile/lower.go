@@ -34,6 +34,7 @@ type lowering struct {
 	file      *pipelinespec.Pipeline
 	zone      string
 	once      bool
+	strict    bool
 	longLists bool // see maxConfigBytes
 	ttl       int64
 	sources   map[*query.Table]*source
@@ -224,9 +225,9 @@ func (l *lowering) operation(r *query.Relation) *place {
 		out.from = l.add(assigner.Kind, c, []string{in.from}, nil, 0)
 		return out
 	case *query.Group:
-		return l.group(r, op)
+		return l.checkSums(r, op.Calls, l.group(r, op))
 	case *query.Sessions:
-		return l.sessions(r, op)
+		return l.checkSums(r, op.Calls, l.sessions(r, op))
 	case *query.Join:
 		return l.join(r, op)
 	case *query.Rank:
@@ -245,7 +246,7 @@ func (l *lowering) operation(r *query.Relation) *place {
 	case *query.FromChangelog:
 		return l.fromChangelog(op)
 	case *query.Over:
-		return l.over(r, op)
+		return l.checkSums(r, op.Calls, l.over(r, op))
 	case *query.Match:
 		return l.match(r, op)
 	case *query.Versions:

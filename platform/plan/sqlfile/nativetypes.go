@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/collation"
 	"github.com/weirstream/weir/platform/record/expr"
-	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // nativeTypeComment starts the comment in which an inferred column records its entry in connector.Description.NativeTypes.
@@ -88,12 +87,8 @@ func (r *reader) warnAboutIntegerAggregate(plan *query.Relation, call *query.Cal
 	if scanned == nil {
 		return
 	}
-	switch c, _ := r.catalogs.find(scanned.Name); {
-	case c == nil:
-	case call.Fn == "AVG":
+	if c, _ := r.catalogs.find(scanned.Name); c != nil && call.Fn == "AVG" {
 		r.warnWithNote(at, "AVG("+column+") is truncated to an integer, as in Flink", "use AVG(CAST("+column+" AS DOUBLE))")
-	case call.Fn == "SUM" && (argument.Type.Kind == sqltype.TinyInt || argument.Type.Kind == sqltype.SmallInt):
-		r.warnWithNote(at, fmt.Sprintf("SUM(%s) has the type %s and wraps around on overflow, as in Flink", column, argument.Type.Plain()), "use SUM(CAST("+column+" AS BIGINT))")
 	}
 }
 

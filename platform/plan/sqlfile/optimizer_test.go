@@ -67,7 +67,7 @@ func TestRules(t *testing.T) {
 			"Calc where[RAND() < a2] / Join inner keys[a1 = b1] / Scan a / Scan b"},
 		{"correlated aggregate", "SELECT s FROM a WHERE a2 < (SELECT 2 * MAX(b2) FROM b WHERE b1 = a1)",
 			"Join inner keys[a1 = b1] on[a2 < EXPR$0] / Scan a / Group by[b1] calls[MAX(b2)] / Scan b"},
-		{"temporal filters", "CREATE MATERIALIZED VIEW v AS SELECT s FROM a JOIN b ON a1 = b1 LEFT JOIN c ON a1 = c1 " +
+		{"temporal filters", lenient + "CREATE MATERIALIZED VIEW v AS SELECT s FROM a JOIN b ON a1 = b1 LEFT JOIN c ON a1 = c1 " +
 			"WHERE TO_TIMESTAMP_LTZ(a2, 0) > NOW() AND TO_TIMESTAMP_LTZ(COALESCE(c2, 0), 0) < NOW()",
 			"TemporalFilter where[bound_2 < CURRENT_TIMESTAMP()] / Join left keys[a1 = c1] / Join inner keys[a1 = b1] / " +
 				"TemporalFilter where[bound > CURRENT_TIMESTAMP()] / Scan a / Scan b / Scan c"},

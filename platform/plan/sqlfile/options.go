@@ -2,6 +2,7 @@ package sqlfile
 
 import (
 	"cmp"
+	"maps"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 // options contains the values of SET statements.
 type options struct {
 	observer Observer
+	defaults map[string]string // see Request.Defaults; without the settings that the script sets
 
 	zone        string
 	once        bool
@@ -23,6 +25,7 @@ type options struct {
 	ttl         int64 // milliseconds
 	dropsNull   bool  // rows with NULL in a NOT NULL column are dropped
 	strict      bool  // overflows and invalid dates are row errors
+	inexact     bool  // see rejectInexact
 	name        string
 	parallelism pipelinespec.Range
 	checkpoint  pipelinespec.Checkpoint
@@ -38,12 +41,19 @@ type options struct {
 
 }
 
+// withDefaults returns the options at the start of a script.
+func withDefaults(defaults map[string]string, o options) options {
+	o.defaults, o.strict = maps.Clone(defaults), defaults[strictOption] != "false"
+	o.inexact = defaults[pipelinespec.InexactOption] == "true"
+	return o
+}
+
 // apply copies the options that a pipeline has fields for.
 func (o *options) apply(f *pipelinespec.Pipeline) {
 	if o.name != "" {
 		f.Name = text(o.name)
 	}
-	f.SQL = true
+	f.SQL, f.Defaults, f.Inexact = true, o.defaults, o.inexact
 	f.Follow(o.parallelism)
 	f.Checkpoint = o.checkpoint
 	f.State.Backend = text(o.backend)
@@ -88,7 +98,12 @@ var settings = map[string]func(o *options, value string) (hint string){
 		return wrongSpan(ok)
 	},
 	strictOption: func(o *options, v string) string { // Weir's own
+		delete(o.defaults, strictOption)
 		return setFlag(&o.strict, v)
+	},
+	pipelinespec.InexactOption: func(o *options, v string) string { // Weir's own
+		delete(o.defaults, pipelinespec.InexactOption)
+		return setFlag(&o.inexact, v)
 	},
 	"table.exec.emit.allow-lateness": func(o *options, v string) string {
 		d, ok := span(v)

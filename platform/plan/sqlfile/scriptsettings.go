@@ -13,7 +13,7 @@ const (
 	zoneOption   = "table.local-time-zone"
 	modeOption   = "execution.runtime-mode"
 	ttlOption    = "table.exec.state.ttl"
-	strictOption = "pipeline.strict"
+	strictOption = pipelinespec.StrictOption
 )
 
 // checkScriptSettings rejects a script whose queries would require different values of these settings.
@@ -52,9 +52,9 @@ func PipelineName(sql string) string {
 }
 
 // Settings returns a pipeline with the settings of a script, but without its queries. It ignores invalid statements.
-func Settings(sql string) *pipelinespec.Pipeline {
+func Settings(sql string, defaults map[string]string) *pipelinespec.Pipeline {
 	statements, _ := syntax.Parse(sql)
-	var o options
+	o := withDefaults(defaults, options{})
 	for _, s := range statements {
 		if set, ok := s.(*syntax.Set); ok {
 			if apply := settings[cmp.Or(renamedSettings[set.Option.Key], set.Option.Key)]; apply != nil {

@@ -11,7 +11,8 @@ import (
 // Only one reader of the view uses its condition on the current time. An append-only reader cannot receive the updates of it.
 func TestTheReadersOfASharedCallAgreeOnItsClockColumns(t *testing.T) {
 	for format, maintained := range map[string]bool{"changelog-json": true, "json": false} {
-		script, problems := Parse("p", `CREATE TABLE t (ts TIMESTAMP_LTZ(3)) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json');
+		script, problems := Parse("p", `SET 'pipeline.allow-inexact' = 'true';
+CREATE TABLE t (ts TIMESTAMP_LTZ(3)) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json');
 CREATE TABLE a (x DOUBLE) WITH ('connector' = 'topic', 'topic' = 'a', 'format' = '`+format+`');
 CREATE TABLE b (x DOUBLE, f BOOLEAN) WITH ('connector' = 'topic', 'topic' = 'b', 'format' = 'changelog-json');
 CREATE TEMPORARY VIEW w AS SELECT f, RAND() AS x FROM (SELECT ts > NOW() AS f FROM t);

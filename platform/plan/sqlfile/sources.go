@@ -31,11 +31,8 @@ func (t *table) source(read *source, once bool) (pipelinespec.Source, error) {
 		s.Topic = text(t.options["topic"])
 		s.Format = text(t.options["format"])
 		if t.definition == nil { // a field with values of several types is inferred as a string
-			options := map[string]any{"json_as_string": true}
-			if read.exact {
-				options[formatoptions.ExactNumbers] = nil // see requestDefaults
-			}
-			s.Options = raw(options)
+			s.Options = raw(map[string]any{"json_as_string": true, formatoptions.ExactNumbers: read.exact})
+			s.Key = text(strings.Join(t.Key, ";"))
 		}
 	} else {
 		if t.connector.Source == nil {

@@ -32,6 +32,12 @@ type Topics interface {
 	Names() []string
 }
 
+// KeyedTopics is a Topics that knows which topics receive upserts.
+type KeyedTopics interface {
+	// Key returns the primary key of a topic whose Columns were requested, or nil if each record is a row.
+	Key(name string) []string
+}
+
 // StateCatalog is a Topics that also exposes the state of pipelines.
 type StateCatalog interface {
 	// View returns the columns of a view and its key, if any, or false if the view does not exist.
@@ -74,6 +80,8 @@ type Script struct {
 	Changes bool
 	// Once is set in batch mode, which emits results at the end of the input.
 	Once bool
+	// SkipsInvalid is set if the script sets pipeline.errors to dead_letter.
+	SkipsInvalid bool
 	// Views are the materialized views that the script creates.
 	Views []pipelinespec.Text
 	// Notes repeat the warnings that also concern the result of an ad hoc query.
@@ -82,13 +90,13 @@ type Script struct {
 
 // Parse compiles statements. It returns either a script or problems.
 func Parse(name, sql string, topics Topics) (*Script, []pipelinespec.Problem) {
-	return parse(name, sql, topics, options{})
+	return parse(name, sql, topics, withDefaults(nil, options{}))
 }
 
 // ParseOnce is Parse with batch mode as the default, in which results are emitted at the end of the
 // input.
 func ParseOnce(name, sql string, topics Topics) (*Script, []pipelinespec.Problem) {
-	return parse(name, sql, topics, options{once: true, asks: true})
+	return parse(name, sql, topics, withDefaults(nil, options{once: true, asks: true}))
 }
 
 func parse(name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem) {
@@ -337,8 +345,9 @@ func (r *reader) finish() {
 		r.reportNoQuery()
 		return
 	}
-	r.script.Once = r.options.once
+	r.script.Once, r.script.SkipsInvalid = r.options.once, r.options.errors == pipelinespec.DeadLetter
 	l := &lowering{file: r.script.File, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, leaves: map[query.Op]*place{}, problem: r.problem, pos: r.pos, functions: r.functions}
+	l.strict = r.options.strict
 	l.meter, l.merger, l.lowered = r.meter, rules.CalcMerger{}, map[*query.Relation]*place{}
 	l.observe, l.hasViews = r.options.observer.Lowered, len(r.script.Views) > 0
 	l.written, l.variants = map[int]*writtenCall{}, map[string][][]int{}
@@ -353,7 +362,11 @@ func (r *reader) finish() {
 	for i := range r.outputs {
 		o := &r.outputs[i]
 		o.rows, r.options.ttl = r.script.Plans[i], o.ttl
-		o.rows.Walk(func(plan *query.Relation) { r.warnAboutJoins(plan, o.at) })
+		flattens := o.rows.Contains(func(plan *query.Relation) bool { _, ok := plan.Op.(*query.ToChangelog); return ok })
+		o.rows.Walk(func(plan *query.Relation) {
+			r.warnAboutJoins(plan, o.at)
+			r.checkExactness(plan, o.at, !flattens)
+		})
 		r.warnAboutSeparateSnapshots(o.rows, o.at)
 		l.tables(o.rows)
 		l.orderedFilters = append(l.orderedFilters, query.OrderedTemporalFilters(o.rows, o.view == "")...)

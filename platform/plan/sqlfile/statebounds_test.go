@@ -257,7 +257,7 @@ CREATE MATERIALIZED VIEW v AS `
 		{"SELECT id FROM events WHERE ts BETWEEN NOW() - INTERVAL '1' DAY AND NOW()", ""},
 		{"SELECT id, ts > NOW() AS future FROM events", "view"},
 	} {
-		graph, err := jobGraph(ddl+c.sql, nil)
+		graph, err := jobGraph(inexact+ddl+c.sql, nil)
 		if err != nil {
 			t.Fatal(c.sql, err)
 		}

@@ -1,8 +1,15 @@
 package sqlfile_test
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
-const strictValues = `SET 'pipeline.strict' = 'true';
+const inexact = "SET 'pipeline.allow-inexact' = 'true';"
+
+const lenient = "SET 'pipeline.strict' = 'false';"
+
+const strictValues = `
 CREATE VIEW t AS SELECT k, i, CAST(i AS BIGINT) * 4294967296 AS b, CAST('90000000000000000000000000000000000000' AS DECIMAL(38, 0)) * SIGN(i) AS d,
   CAST(s AS STRING) AS s FROM (VALUES (1, 2147483647, '2025-02-30'), (2, 2147483647, '2025-02-28'), (3, -2147483647, 'not a date')) AS v (k, i, s);`
 
@@ -16,12 +23,13 @@ func TestStrictMode(t *testing.T) {
 	const overflow, outOfRange, date = "!numeric overflow", "!out of range", "!invalid"
 	outcomes := map[string]string{
 		"SELECT CAST(SUM(i) AS STRING), SUM(b) = MAX(b), SUM(d) = MAX(d), AVG(k), SUM(d) FILTER (WHERE k > 3) FROM t": "2147483647, true, true, 2, null",
-		"SELECT SUM(i) FROM t WHERE k < 3":                                                           outOfRange,
-		"SELECT SUM(b) FROM t GROUP BY i":                                                            outOfRange,
+		"SELECT SUM(i) FROM t WHERE k < 3":                                                           "4294967294",
+		"SELECT SUM(b) FROM t GROUP BY i":                                                            overflow,
+		"SELECT SUM(b) OVER (ORDER BY k) FROM t":                                                     overflow,
 		"SELECT SUM(d) FROM t GROUP BY i":                                                            overflow,
 		"SELECT AVG(d) FROM t GROUP BY i":                                                            overflow,
 		"SELECT VAR_POP(i) FROM t":                                                                   outOfRange,
-		"SELECT SUM(i) OVER (ORDER BY k) FROM t":                                                     outOfRange,
+		"SELECT SUM(i) OVER (ORDER BY k) FROM t":                                                     "2147483647; 2147483647; 4294967294",
 		"SELECT SUM(d) OVER (ORDER BY k) FROM t":                                                     overflow,
 		"SELECT SUM(DISTINCT k), VAR_SAMP(CAST(k AS BIGINT)) FROM t GROUP BY i":                      "3, 0; 3, null",
 		"SELECT k FROM t WHERE k = 3 AND i + 1 < 0":                                                  "3",
@@ -34,6 +42,9 @@ func TestStrictMode(t *testing.T) {
 	for value, want := range map[string]string{
 		"i + 1": overflow, "-i - 2": overflow, "b * 2": overflow, "-(-i - 1)": overflow, "ABS(-i - 1)": overflow, "(-i - 1) / -1": overflow,
 		"ROUND(i, -1)": overflow, "NULLIF(d, 0) + d": overflow, "2147483647 + 1": overflow, "i / (k - 1)": "!division by zero",
+		"TRY_TO_DATE(s)": "null", "TRY_TO_TIMESTAMP(s, 'yyyy-MM-dd')": "null", "DAYOFMONTH(TRY_TO_DATE('2025-02-28'))": "28",
+		"HOUR(TO_TIMESTAMP('2025-03-01 10:00+09:00', 'yyyy-MM-dd HH:mmXXX'))": "1", "HOUR(TO_TIMESTAMP_LTZ('2025-03-01 10:00+09:00', 'yyyy-MM-dd HH:mmXXX', 'Europe/Oslo'))": "1",
+		"CONVERT_TZ('2025-03-01 10:00:00', 'UTC', 'Mars/Olympus')": "!unknown time zone", "CONVERT_TZ('2025-03-01 10:00:00', 'UTC', '+02:00') LIKE '% 12:00:00'": "true",
 		"CAST(b AS INT)": outOfRange, "CAST(1e30 AS BIGINT)": outOfRange, "CAST(NULLIF(i, 0) AS DECIMAL(5, 0))": outOfRange, "REPEAT('x', b)": outOfRange,
 		"CAST(ARRAY[b] AS ARRAY<INT>)": "!ARRAY", "TRY_CAST(b AS INT)": "null", "NULLIF(i, i) + 1": "null", "ROUND(k + 14, -1) - 7 / -k": "27",
 		"CAST(i * INTERVAL '1' DAY AS STRING)": overflow, "CAST(b * INTERVAL '1' YEAR AS STRING)": overflow, "TIMESTAMPADD(DAY, i, DATE '2025-01-01')": outOfRange,
@@ -46,7 +57,17 @@ func TestStrictMode(t *testing.T) {
 		outcomes["SELECT "+value+" FROM t WHERE k = 1"] = want
 	}
 	requireOutcomes(t, strictValues, outcomes, "batch")
-	requireOutcomes(t, "", map[string]string{
+	inserts := map[string]string{}
+	for columns, values := range map[string][]string{
+		"VARCHAR(4)": {"'AB-1234'", "!too long", "'ÅB-1   x'", "!too long"}, "ARRAY<VARCHAR(2)>": {"ARRAY['a', 'abc']", "!out of range"},
+		"VARBINARY(2)": {"CAST('abc' AS BYTES)", "!too long"}, "INT": {"SUM(i) + 1", outOfRange},
+	} {
+		for pair := range slices.Chunk(values, 2) {
+			inserts["CREATE TABLE o (v "+columns+") WITH ('connector' = 'blackhole'); INSERT INTO o SELECT "+pair[0]+" FROM t WHERE k = 1"] = pair[1]
+		}
+	}
+	requireOutcomes(t, strictValues, inserts, "batch")
+	requireOutcomes(t, lenient, map[string]string{
 		"SELECT SIGN(2147483647 + 1), TO_DATE('x')": "-1, null",
 		"SELECT 1; SET 'pipeline.strict' = 'true'":  "!cannot change",
 	})

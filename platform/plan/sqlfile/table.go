@@ -79,6 +79,10 @@ func (r *reader) Table(name string) (*query.Table, error) {
 			if t.Columns, found, err = r.topics.Columns(name); !found {
 				return nil, err
 			}
+			if keyed, ok := r.topics.(KeyedTopics); ok {
+				t.Key = keyed.Key(name)
+				t.replaces, t.Changes = t.Key, len(t.Key) > 0
+			}
 		}
 		if err != nil {
 			return nil, err

@@ -12,11 +12,11 @@ import (
 )
 
 // maintainedQuery binds a query whose result can be updated, so that rows enter and leave it as time passes its conditions
-// on the current time. If that is not possible, the conditions are evaluated once per row, as in Flink, with a warning.
+// on the current time. If that is not possible, the conditions can only be evaluated once per row, as in Flink.
 func (r *reader) maintainedQuery(q *syntax.Query) (*query.Relation, *syntax.Error) {
 	rows, obstacle, err := r.bindMaintained(q)
 	if err == nil && obstacle != nil {
-		r.warnOnce(q, "a condition on the current time is evaluated only when a row arrives, so rows do not leave the result as they age: "+obstacle.reason, obstacle.hint)
+		r.rejectInexact(q, "a condition on the current time is evaluated only when a row arrives, so rows do not leave the result as they age: "+obstacle.reason, obstacle.hint)
 	}
 	return rows, err
 }
@@ -115,7 +115,7 @@ func (r *reader) withoutReplacedRows(at syntax.Node, t *table, rows *query.Relat
 		rows = query.RejectBeforeLatest(rows)
 	}
 	if !ok {
-		r.warnOnce(at, "a row is written again when its condition on the current time changes, and then overwrites any newer row with the same key in table "+t.Name,
+		r.rejectInexact(at, "a row is written again when its condition on the current time changes, and then overwrites any newer row with the same key in table "+t.Name,
 			"if keys can repeat, compute the key and apply all filters in a subquery, and add the column with the condition in the outer query")
 	}
 	return rows

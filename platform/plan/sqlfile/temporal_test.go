@@ -183,7 +183,7 @@ func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
 			FROM TABLE(SESSION(TABLE sales, DESCRIPTOR(sold_at), INTERVAL '1' MINUTE))`, false, "this form of condition is not supported"},
 		{view + "SELECT city, MAX(PROCTIME()) AS updated FROM sales GROUP BY city", false, ""},
 	} {
-		script, problems := sqlfile.Parse("test", sales+sinks+c.statement, nil)
+		script, problems := sqlfile.Parse("test", inexact+sales+sinks+c.statement, nil)
 		if len(problems) > 0 {
 			t.Errorf("%s: %v", c.statement, problems)
 			continue

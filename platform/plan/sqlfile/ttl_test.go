@@ -24,7 +24,7 @@ func TestUnchangedUpsertsAreForwardedIfStateExpires(t *testing.T) {
 		ttl + view: true,
 		"SELECT /*+ STATE_TTL('t' = '1 h') */ v, COUNT(*) FROM t GROUP BY v": true,
 	} {
-		_, o, found := graphOf(t, table+script, 1).Operator("table.t")
+		_, o, found := graphOf(t, inexact+table+script, 1).Operator("table.t")
 		var c changelognormalize.Config
 		if !found || json.Unmarshal(o.Config, &c) != nil || c.ForwardUnchanged != want {
 			t.Errorf("%s: operator %+v, want ForwardUnchanged = %t", script, o, want)
@@ -49,7 +49,7 @@ func operatorConfig[C any](t *testing.T, script, kind string) (c C) {
 	return c
 }
 
-const ttlTables = `SET 'table.exec.state.ttl' = '1 s';
+const ttlTables = inexact + `SET 'table.exec.state.ttl' = '1 s';
 CREATE TABLE e (id INT, v INT) WITH ('connector' = 'topic', 'topic' = 'e', 'format' = 'json');
 CREATE TABLE u (id INT, v INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'u', 'format' = 'json');
 CREATE TABLE o (id INT, v INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'o', 'format' = 'json');`

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -14,6 +15,13 @@ import (
 const inferredNumberComment = "inferred size"
 
 func canBeWidened(k sqltype.Kind) bool { return k.Numeric() || k == sqltype.Boolean }
+
+// guardsWidening reports whether a connector has one of the options of guardInferredColumns.
+func guardsWidening(kind string) bool {
+	source, _ := connectors.SourceSpec(kind)
+	sink, _ := connectors.SinkSpec(kind)
+	return source.Has(connector.FailOnOverflow) || sink.Has(connector.RoundedColumns)
+}
 
 func isInferredNumber(c syntax.ColumnDefinition) bool {
 	return c.Comment == inferredNumberComment || c.Comment == inferredDecimalComment

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
@@ -48,7 +50,7 @@ func (counts routeCounts) add(t *testing.T, w planner.World, name string, text [
 	}
 	p := deploy.Preview{World: w, Graph: g, ModuleName: func(string) string { return "" }}
 	text = migrate.Text(text)
-	choice, err := p.Choose(text, compile(text))
+	choice, err := p.Choose(text, compile)
 	counts[choice.Route]++
 	if *listRoutes && choice.Route != migrate.Recompile {
 		t.Logf("%s: %s: %v", choice.Route, name, choice.Reason)
@@ -66,15 +68,15 @@ func (counts routeCounts) add(t *testing.T, w planner.World, name string, text [
 }
 
 // compile also accepts a script with a SELECT, which most recorded ones are.
-func compile(text []byte) *pipelinespec.Pipeline {
+func compile(meter *budget.Meter, text []byte, defaults map[string]string) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
 	if !frontend.IsSQL(text) {
-		f, _ := frontend.Parse(text, nil)
-		return f
+		return frontend.ParseMetered(meter, text, defaults)
 	}
-	if script, problems := sqlfile.Parse("test", string(text), nil); len(problems) == 0 {
-		return script.File
+	script, problems, err := sqlfile.Compile(budget.New(context.Background(), nil), sqlfile.Request{Name: "test", SQL: string(text), Defaults: defaults})
+	if len(problems) > 0 || err != nil {
+		return nil, problems, err
 	}
-	return nil
+	return script.File, nil, nil
 }
 
 // rescales places a plan with three tasks, after the graph that replaces the stored one.

@@ -44,6 +44,7 @@ func decodingEdits() []edit {
 		{option: "time_unit", to: "ms"},
 		{option: "encoding", to: "windows-1252", records: []string{`{"id":1,"s":"é"}`}},
 		{option: "json_as_string", to: "false", records: []string{`{"id":1,"s":"one"}`, `{"id":2,"s":{"a":1}}`}},
+		{option: "check_names", to: "false", records: []string{`{"id":1,"s":"one"}`, `{"id":2,"S":"two"}`}},
 		{option: "ignore_bad_values", to: "true", records: []string{`{"id":1,"s":"one"}`, `{"id":2,"d":"bad"}`}},
 		{option: "on_truncate", to: "skip", from: with{"format": "debezium-json"}, records: []string{`{"op":"c","after":{"id":1}}`}, last: `{"op":"c","after":{"s":"last"}}`},
 		{option: "flexible_dates", to: "false", from: with{"format": "debezium-json"}, last: `{"op":"c","after":{"s":"last"}}`,
@@ -67,10 +68,11 @@ func sourceFixtures() []*fixture {
 			edits: append(decodingEdits(),
 				edit{option: "topic", to: "$CASE" + other},
 				edit{option: "start", to: "2"},
-				edit{option: "exact_numbers", to: "true"},
+				edit{option: "exact_numbers", to: "false"},
 				edit{option: "start", to: "earliest"},
 				edit{option: "bounded", to: "false", from: with{"bounded": "true"}},
 				edit{option: "on_data_lost", to: "skip"},
+				edit{option: "unordered_keys", to: "true"},
 				edit{option: "key_format", to: "json", script: counting(columns+withKey, "id, s"), records: []string{"1\t" + firstRecords[0], `{"id":2}` + "\t" + firstRecords[1]}, last: `{"id":9}` + "\t" + lastRecord},
 				edit{option: "schema", to: avroSchema(`{"name":"x","type":"int"}`, idField, sField), script: narrow, records: []string{"\x02\x06\x04ab"}, last: "\x02\x02\x08last",
 					from: with{"format": "avro", "schema": avroSchema(idField, `{"name":"x","type":"int"}`, sField)}},
@@ -94,7 +96,7 @@ func sourceFixtures() []*fixture {
 				edit{option: "ordered_names", to: "true"},
 				edit{option: "splits", to: "3"},
 				edit{option: "exact_strings", to: "true"},
-				edit{option: "exact_numbers", to: "true"},
+				edit{option: "exact_numbers", to: "false"},
 			),
 		},
 		{
@@ -143,7 +145,7 @@ func postgresEdits() []edit {
 		{option: "table", to: "public.$CASE"},
 		{option: "sslmode", to: "disable"},
 		{option: "exact_floats", to: "true"},
-		{option: "exact_numbers", to: "true"},
+		{option: "exact_numbers", to: "false"},
 	}
 }
 
@@ -193,7 +195,7 @@ func sinkFixtures() []*fixture {
 			edits: append([]edit{
 				{option: "url", to: "postgres://localhost:$PORT/shop"}, {option: "table", to: "$RUN" + other}, {option: "table", to: "public.$RUN"},
 				{option: "conflict_timeout", to: "5s"}, {option: "rounded_columns", to: "d"},
-				{option: "create_table", to: "true"}, {option: "exact_numbers", to: "true"}, {option: "driver", to: "org.postgresql.Driver"},
+				{option: "create_table", to: "true"}, {option: "exact_numbers", to: "false"}, {option: "driver", to: "org.postgresql.Driver"},
 			}, databaseEdits...),
 		},
 	}

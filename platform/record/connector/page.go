@@ -40,6 +40,8 @@ func (s Spec) section(b *strings.Builder, title string) {
 		switch {
 		case f.Required:
 			fallback = "Required"
+		case f.Safeguard:
+			fallback = "`true`"
 		case f.Default != "":
 			fallback = cell("`" + f.Default + "`")
 		}

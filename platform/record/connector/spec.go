@@ -64,8 +64,8 @@ type Field struct {
 	Kinds []schema.Kind
 	// Automatic reports whether SQL enables a flag, given the other options. It can be nil. See ADR 158.
 	Automatic func(Settings) bool
-	// Strict is set for a flag that strict mode enables. See ADR 159.
-	Strict bool
+	// Safeguard is set for a flag that prevents a loss. It is on by default, wherever Automatic allows. See ADR 159.
+	Safeguard bool
 }
 
 // IsSecret reports whether a value of the field must be stored in a secret.

@@ -48,7 +48,7 @@ func (c Coercion) cast(n *Node, to sqltype.Type, name string) (*Node, error) {
 	if from.Kind == sqltype.TimestampLTZ == (to.Kind == sqltype.TimestampLTZ) && !nestedInZone {
 		zone = ""
 	}
-	out := c.Correct(&Node{Op: OpCall, Name: name, Type: to, Args: []*Node{n}, Zone: zone})
+	out := c.Correct(&Node{Op: OpCall, Name: name, Type: to, Args: []*Node{n}, Zone: zone, Assigns: c.assigns})
 	if folded, ok := Fold(out); ok {
 		return folded, nil
 	}
@@ -119,10 +119,21 @@ func prepareCast(u *unit) error {
 		u.run = textOf(func(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 			return strconv.AppendInt(dst, a[0].Ints[i], 10)
 		})
+	case from.Kind.Integer() && to.Kind.Integer():
+		u.run = byRowUnless(narrowIntegers, castRow)
 	default:
 		u.run = byRow(castRow)
 	}
 	return nil
+}
+
+// narrowIntegers casts all rows to a narrower integer type, unless one does not fit.
+func narrowIntegers(e *Eval, u *unit, sel []int32, a []*Vector) bool {
+	in, out, rows := a[0].Ints, u.out.Ints, e.listed(sel)
+	for _, i := range rows {
+		out[i] = in[i]
+	}
+	return sqlvalue.FitsInt(-1<<magnitudeBits(in, rows), u.node.Type.Kind)
 }
 
 // digitsOfBigInt is the precision that holds every integer.
@@ -150,7 +161,10 @@ func castRow(e *Eval, u *unit, i int32, args []*Vector) {
 	ok := e.castValue(u, from, to, a, &u.out, i)
 	switch {
 	case ok:
-	case u.node.Name == CheckedCast, u.node.Strict && u.node.Name == castName && from.Kind.Numeric():
+	case u.node.Assigns && !to.Kind.Nested():
+		e.fail(i, "the value %q is too long for type %s", clipped(string(appendValue(nil, from, a, i))), to.Plain())
+		u.null(e, i)
+	case u.node.Name == CheckedCast, u.node.Assigns && u.node.Strict, u.node.Strict && u.node.Name == castName && from.Kind.Numeric():
 		e.fail(i, "the value %s is out of range for type %s", clipped(string(appendValue(nil, from, a, i))), to.Plain())
 		u.null(e, i)
 	case u.node.Name == castName && (from.Kind.Text() || to.Kind != sqltype.Decimal || !to.Nullable): // an overflow of a nullable DECIMAL is NULL
@@ -175,6 +189,7 @@ func (e *Eval) castValue(u *unit, from, to sqltype.Type, a, out *Vector, i int32
 		} else {
 			e.bytes = appendValue(e.bytes, from, a, i)
 		}
+		ok = !u.node.Strict || !u.node.Assigns || fitsLength(e.bytes[start:], to)
 		e.bytes = fit(e.bytes, start, to)
 		out.Texts[i] = e.keepText(start)
 	case inBools:

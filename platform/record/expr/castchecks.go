@@ -1,8 +1,10 @@
 package expr
 
 import (
+	"bytes"
 	"iter"
 	"math"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -44,16 +46,39 @@ func partsAreCastable(from, to sqltype.Type) bool {
 	return sameShape(from, to)
 }
 
-// CastChecked is like Cast, but fails the row if a number overflows an exact type, at any depth.
-func CastChecked(n *Node, to sqltype.Type, zone string) (*Node, error) {
-	overflows := canOverflow(n.Type, to)
-	for a, b := range NestedPairs(n.Type, to) {
-		overflows = overflows || canOverflow(a, b)
+// casts reports whether a cast has a pair of types, at any depth, for which matches is true.
+func (n *Node) casts(matches func(from, to sqltype.Type) bool) bool {
+	return anyPair(n.Args[0].Type, n.Type, matches)
+}
+
+func anyPair(from, to sqltype.Type, matches func(from, to sqltype.Type) bool) bool {
+	for a, b := range NestedPairs(from, to) {
+		if matches(a, b) {
+			return true
+		}
 	}
-	if !overflows {
-		return Cast(n, to, zone)
+	return matches(from, to)
+}
+
+// Assign converts a value to the type of the column that stores it. In strict mode, it fails the row instead of changing a
+// number or a string that does not fit. If checked is set, that applies to numbers in any mode.
+func (c Coercion) Assign(n *Node, to sqltype.Type, checked bool) (*Node, error) {
+	name := castName
+	if checked && anyPair(n.Type, to, canOverflow) {
+		name = CheckedCast
 	}
-	return Coercion{Zone: zone}.cast(n, to.Or(to.Nullable || n.Type.Nullable), CheckedCast)
+	c.assigns = anyPair(n.Type, to, canTruncate)
+	return c.cast(n, to.Or(to.Nullable || n.Type.Nullable), name)
+}
+
+func canTruncate(from, to sqltype.Type) bool {
+	return (to.Kind.Text() || to.Kind.Blob()) && to.Precision != sqltype.Unbounded &&
+		(!from.Kind.Text() && !from.Kind.Blob() || from.Precision > to.Precision)
+}
+
+// fitsLength reports whether a type can hold a string or bytes. As in the SQL standard, excess spaces do not count.
+func fitsLength(value []byte, t sqltype.Type) bool {
+	return len(value) <= t.Precision || t.Kind.Text() && utf8.RuneCount(bytes.TrimRight(value, " ")) <= t.Precision
 }
 
 func canOverflow(from, to sqltype.Type) bool {

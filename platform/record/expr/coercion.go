@@ -17,6 +17,8 @@ type Coercion struct {
 	Warn func(message, hint string)
 	// Collate, if set, rewrites each call so that it applies the collation of its arguments.
 	Collate func(call *Node) *Node
+
+	assigns bool // see Node.Assigns
 }
 
 // Rescale is the function that increases the scale of a comparison's operand. A value that would exceed 38 digits becomes

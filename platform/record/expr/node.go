@@ -39,6 +39,8 @@ type Node struct {
 	CopyOf int `json:"copy_of,omitempty"`
 	// Strict is set for a call that fails its row on an overflow or an invalid date. See strict.go.
 	Strict bool `json:"strict,omitempty"`
+	// Assigns is set for the cast of an INSERT. If it is strict, it also fails for a string that it would truncate.
+	Assigns bool `json:"assigns,omitempty" lineage:"tuning"`
 }
 
 // Constant is one value of the node's type.
@@ -133,6 +135,9 @@ func (n *Node) format(text *strings.Builder, writeArg func(*Node)) {
 	}
 	if n.Strict {
 		text.WriteString("STRICT ")
+	}
+	if n.Strict && n.Assigns {
+		text.WriteString("ASSIGNING ")
 	}
 	text.WriteString(n.Name + "(")
 	for i, a := range n.Args {

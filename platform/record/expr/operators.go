@@ -41,6 +41,8 @@ func operators() []Function {
 		{Name: "PRESENT", least: 1, most: 1, run: byRow(present), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Null(), nil }},
 		{Name: "REQUIRED", least: 2, most: 2, run: everyRow(required), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Or(false), nil }},
 		{Name: SingleRow, least: 2, most: 2, run: everyRow(singleRow), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Null(), nil }},
+		{Name: CheckedSum, least: 1, most: 1, run: checkedSum, bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type, nil },
+			prepare: func(u *unit) error { u.view = true; return nil }},
 		{Name: CheckedTotal, least: 3, most: 3, run: everyRow(checkedTotal), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type, nil }},
 
 		{Name: Rescale, least: 1, most: 1, bind: notByName, run: byRow(rescale)},

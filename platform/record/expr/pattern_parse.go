@@ -26,13 +26,14 @@ type parsedTime struct {
 // standardTimestamp matches the strings that Flink accepts as a timestamp regardless of the pattern.
 var standardTimestamp = lazyregexp.New(`^\s*\d{4}-\d\d?-\d\d?( \d\d?:\d\d?:\d\d?(\.\d{1,9})?)?\s*$`)
 
-// parsePattern parses a whole string as a local time.
-func parsePattern(s, pattern string) (int64, bool) {
-	v, rest, ok := new(parsedTime).parse(s, pattern)
+// parsePattern parses a whole string as a local time, and returns any zone or offset that it names.
+func parsePattern(s, pattern string) (micros int64, zone *time.Location, ok bool) {
+	var t parsedTime
+	micros, rest, ok := t.parse(s, pattern)
 	if ok = ok && rest == ""; !ok && standardTimestamp.MatchString(s) {
-		v, _, ok = parseLeniently(s, "yyyy-M-d[ H:m:s[.S]]")
+		return parseLeniently(s, "yyyy-M-d[ H:m:s[.S]]")
 	}
-	return v, ok
+	return micros, t.zone, ok
 }
 
 // parseLeniently parses the start of a string as a local time, and returns any zone or offset that it names.
@@ -273,17 +274,16 @@ func parseZone(s string, token patternToken) (zone *time.Location, rest string) 
 	return zone, s[len(id):]
 }
 
-// warnIfOffsetIsIgnored warns about a constant pattern that parses an offset or a time zone, which Flink discards.
-func (c Coercion) warnIfOffsetIsIgnored(function string, pattern *Node) {
-	if c.Warn == nil || pattern.Op != OpConstant {
-		return
+// canHaveZone reports whether a pattern can parse an offset or a time zone.
+func canHaveZone(pattern *Node) bool {
+	if pattern.Op != OpConstant {
+		return true
 	}
 	for rest, ok := pattern.Value.Text, true; ok && rest != ""; {
 		var token patternToken
 		if token, rest, ok = nextToken(rest); ok && token.isZone() {
-			c.Warn(function+" ignores the offset or time zone in its input, as in Flink",
-				"to apply the offset, use TO_TIMESTAMP_LTZ(UNIX_TIMESTAMP(string, pattern), 0)")
-			return
+			return true
 		}
 	}
+	return false
 }

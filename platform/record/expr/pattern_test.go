@@ -12,7 +12,7 @@ func FuzzDatePattern(f *testing.F) {
 	f.Fuzz(func(t *testing.T, pattern, text string, seconds uint32) {
 		at := time.Unix(int64(seconds), 0).In(time.FixedZone("", -210*60))
 		_, _ = appendPattern(nil, at, pattern, true)
-		_, _ = parsePattern(text, pattern)
+		_, _, _ = parsePattern(text, pattern)
 		_, _, _ = parseLeniently(text, pattern)
 
 		const full = "EEE yyyy-MM-dd kk:mm:ss XXX"

@@ -153,7 +153,7 @@ func (p *Program) call(u *unit, lazy bool) error {
 	if f.Name == CurrentWatermark {
 		return p.prepareWatermark(u)
 	}
-	if u.run = f.run; u.node.Strict && !u.node.IsCast() {
+	if u.run = f.run; u.node.isStrict() && !u.node.IsCast() {
 		u.run = strictKernel(u.node, f.run)
 	}
 	if f.prepare != nil {

@@ -2,7 +2,9 @@ package expr
 
 import (
 	"math"
+	"math/bits"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/record/int128"
@@ -26,38 +28,81 @@ func checkedTotal(e *Eval, u *unit, i int32, a []*Vector) {
 	}
 }
 
+// CheckedSum is the function that fails for the value with which a BIGINT sum marks its overflow.
+const CheckedSum = "CHECKED SUM"
+
+// OverflowedSum is the value that CheckedSum rejects.
+const OverflowedSum = math.MinInt64
+
+func checkedSum(e *Eval, u *unit, sel []int32) {
+	a := e.value(u.args[0], sel)
+	u.out = *a
+	for _, i := range e.listed(sel) {
+		if a.Ints[i] == OverflowedSum && !a.Null(i) {
+			e.fail(i, "numeric overflow: the sum does not fit in BIGINT; cast its argument to DECIMAL(38, 0)")
+		}
+	}
+}
+
 // hasStrictForm reports whether Strict can change the result of the node itself. It excludes expressions of the current
 // time, which a temporal filter also evaluates for the distant future.
 func (n *Node) hasStrictForm() bool {
-	if n.Op != OpCall {
-		return false
-	}
-	lenient := false
-	switch n.Name {
-	case "+", "-", "*", "ROUND":
-		lenient = n.Type.Kind.Exact() || n.Type.Kind.Interval()
-	case "/":
-		divisor := n.Args[1].Value
-		lenient = n.Type.Kind == sqltype.Decimal || n.Type.Kind.Integer() && (divisor == nil || divisor.Int == -1)
-	case "NEGATE", "ABS":
-		lenient = n.Type.Kind.Integer() || n.Type.Kind.Interval()
-	case "ADD INTERVAL", "TIMESTAMPADD":
-		lenient = n.shiftCanOverflow()
-	case "TO_DATE", "TO_TIMESTAMP", "TO_TIMESTAMP_LTZ", "CONVERT_TZ", "UNIX_TIMESTAMP":
-		lenient = len(n.Args) > 0
-	case "DATE_FORMAT":
-		lenient = n.Args[0].Type.Kind.Text()
-	case castName, tryCastName:
-		lenient = isLenientCast(n.Args[0].Type, n.Type)
-		for from, to := range NestedPairs(n.Args[0].Type, n.Type) {
-			lenient = lenient || isLenientCast(from, to)
-		}
-	}
-	return lenient && !n.ReadsClock()
+	return n.Op == OpCall && (n.canOverflow() || n.parsesTime()) && !n.ReadsClock()
 }
 
-func isLenientCast(from, to sqltype.Type) bool {
-	return canOverflow(from, to) || from.Kind.Text() && to.Kind.Instant()
+// canOverflow reports whether a call can have a result that exceeds its type.
+func (n *Node) canOverflow() bool {
+	capped := n.Type.Kind == sqltype.Decimal && n.Type.Precision == sqltype.MaxPrecision // narrower results always fit
+	switch n.Name {
+	case "+", "-", "*":
+		return capped || n.Type.Kind.Integer() || n.Type.Kind.Interval()
+	case "ROUND":
+		return n.Type.Kind.Exact() || n.Type.Kind.Interval()
+	case "/":
+		divisor := n.Args[1].Value
+		return capped || n.Type.Kind.Integer() && (divisor == nil || divisor.Int == -1)
+	case "NEGATE", "ABS":
+		return n.Type.Kind.Integer() || n.Type.Kind.Interval()
+	case "ADD INTERVAL", "TIMESTAMPADD":
+		return n.shiftCanOverflow()
+	case castName, tryCastName, CheckedCast:
+		return n.Name != CheckedCast && n.casts(canOverflow) || n.Assigns && n.casts(canTruncate)
+	}
+	return false
+}
+
+// parsesTime reports whether a call converts a value that can be an invalid date or time.
+func (n *Node) parsesTime() bool {
+	switch n.Name {
+	case "TO_DATE", "TO_TIMESTAMP", "TO_TIMESTAMP_LTZ", "CONVERT_TZ", "UNIX_TIMESTAMP":
+		return len(n.Args) > 0
+	case "DATE_FORMAT":
+		return n.Args[0].Type.Kind.Text()
+	case castName, tryCastName:
+		return n.casts(func(from, to sqltype.Type) bool { return from.Kind.Text() && to.Kind.Instant() })
+	}
+	return false
+}
+
+// Checked returns an expression whose calls are strict. Those that parse times stay as they are unless times is set.
+func Checked(n *Node, times bool) *Node {
+	done := map[*Node]*Node{} // templates share their operands
+	var check func(n *Node) *Node
+	check = func(n *Node) *Node {
+		if n == nil || n.Op != OpCall {
+			return n
+		}
+		if done[n] == nil {
+			out := *n
+			out.Args, out.Strict = make([]*Node, len(n.Args)), n.Strict || n.hasStrictForm() && (times || !n.parsesTime())
+			for i, a := range n.Args {
+				out.Args[i] = check(a)
+			}
+			done[n] = &out
+		}
+		return done[n]
+	}
+	return check(n)
 }
 
 // strictKernel adds the checks of a strict call to its kernel. Casts have their own checks.
@@ -82,12 +127,50 @@ func strictKernel(n *Node, lenient kernel) kernel {
 		u.args = computed
 		defer func() { u.args = original }()
 		lenient(e, u, sel)
+		if allValid(u, e.listed(sel), args) {
+			return
+		}
 		e.each(sel, func(i int32) {
 			if !slices.ContainsFunc(args, func(a *Vector) bool { return a.Null(i) }) {
 				check(e, u, i, args)
 			}
 		})
 	}
+}
+
+// allValid reports whether no row can fail the check of a strict call. It is much faster than that check, and can return
+// false although every row would pass.
+func allValid(u *unit, rows []int32, a []*Vector) bool {
+	switch name := u.node.Name; {
+	case name == "TO_TIMESTAMP_LTZ" && u.args[0].storage == inInts, u.storage == inWides && name == "/":
+		return u.out.Valid == nil
+	case name != "+" && name != "-" && name != "*":
+		return false
+	case u.storage == inWides:
+		return u.out.Valid == nil
+	}
+	x, y, width := magnitudeBits(a[0].Ints, rows), magnitudeBits(a[1].Ints, rows), 64
+	switch u.node.Type.Kind {
+	case sqltype.TinyInt:
+		width = 8
+	case sqltype.SmallInt:
+		width = 16
+	case sqltype.Int:
+		width = 32
+	}
+	if u.node.Name == "*" {
+		return x+y < width-1
+	}
+	return max(x, y) < width-1
+}
+
+// magnitudeBits returns the smallest n for which all values are at least -2^n and less than 2^n.
+func magnitudeBits(values []int64, rows []int32) int {
+	var all int64
+	for _, i := range rows {
+		all |= values[i] ^ values[i]>>63
+	}
+	return bits.Len64(uint64(all))
 }
 
 func checkNumber(e *Eval, u *unit, i int32, a []*Vector) {
@@ -120,8 +203,23 @@ func exactInteger(name string, i int32, a []*Vector) (v int128.Int) {
 	return v
 }
 
+// tryPrefix starts the name of a function that returns NULL where the strict one fails.
+const tryPrefix = "TRY_"
+
+// tried returns the variant of a function that returns NULL for an invalid date.
+func tried(f Function, example string) Function {
+	f.Doc, f.Example, f.Answer = "Like "+f.Name+", but returns NULL for invalid input.", example, "NULL"
+	f.Name = tryPrefix + f.Name
+	return f
+}
+
+// isStrict reports whether a call runs with the checks and the corrections of strict mode.
+func (n *Node) isStrict() bool {
+	return n.Strict || strings.HasPrefix(n.Name, tryPrefix+"TO_")
+}
+
 func checkDate(e *Eval, u *unit, i int32, a []*Vector) {
-	name := u.node.Name
+	name := strings.TrimPrefix(u.node.Name, tryPrefix)
 	invalid := u.out.Null(i) || u.storage == inInts && u.out.Ints[i] == math.MinInt64
 	switch {
 	case invalid, u.args[0].storage != inTexts:
@@ -135,7 +233,9 @@ func checkDate(e *Eval, u *unit, i int32, a []*Vector) {
 			invalid = hasInvalidDay(a[0].Texts[i])
 		}
 	}
-	if invalid {
+	if invalid && strings.HasPrefix(u.node.Name, tryPrefix) {
+		u.null(e, i)
+	} else if invalid {
 		e.fail(i, "%s: invalid date or time %q", name, clipped(string(appendValue(nil, u.args[0].node.Type, a[0], i))))
 	}
 }

@@ -3,6 +3,7 @@ package expr
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,17 +17,25 @@ const usual = "yyyy-MM-dd HH:mm:ss"
 
 // timeTexts returns the functions that convert between times and strings.
 func timeTexts() []Function {
+	all := timeConversions()
+	named := func(name string) Function {
+		return all[slices.IndexFunc(all, func(f Function) bool { return f.Name == name })]
+	}
+	return append(all, tried(named("TO_TIMESTAMP"), "TRY_TO_TIMESTAMP('soon')"), tried(named("TO_DATE"), "TRY_TO_DATE('30.02.2024', 'dd.MM.yyyy')"))
+}
+
+func timeConversions() []Function {
 	return []Function{
 		{Name: "DATE_FORMAT", Args: "time, pattern", Doc: "Formats a timestamp with a pattern such as yyyy-MM-dd HH:mm:ss.", Example: "DATE_FORMAT(TIMESTAMP '2024-02-29 07:05:00', 'dd.MM.yy HH:mm')", Answer: "29.02.24 07:05",
 			least: 2, most: 2, bind: bindFormat, run: byRowUnless(formatSameTimes, formatTime), prepare: prepareZone},
-		{Name: "TO_TIMESTAMP", Args: "text[, pattern]", Doc: "Parses a string as a timestamp. Returns NULL for invalid input.", Example: "TO_TIMESTAMP('29.02.2024', 'dd.MM.yyyy')", Answer: "2024-02-29 00:00:00.000",
-			least: 1, most: 2, bind: bindParsed(wall.Null()), run: parsed(func(s string) (int64, bool) {
+		{Name: "TO_TIMESTAMP", Args: "text[, pattern]", Doc: "Parses a string as a timestamp. A time with an offset is converted to the session time zone.", Example: "TO_TIMESTAMP('29.02.2024', 'dd.MM.yyyy')", Answer: "2024-02-29 00:00:00.000",
+			least: 1, most: 2, bind: bindTimestamp, prepare: prepareZone, run: parsed(func(s string) (int64, bool) {
 				v, ok := parseTimestamp(s)
 				return sqlvalue.FloorTime(v, 3), ok
 			}, func(v int64) int64 { return sqlvalue.FloorTime(v, 3) })},
-		{Name: "TO_DATE", Args: "text[, pattern]", Doc: "Parses a string as a date. Returns NULL for invalid input.", Example: "TO_DATE('2024-02-29')", Answer: "2024-02-29",
+		{Name: "TO_DATE", Args: "text[, pattern]", Doc: "Parses a string as a date.", Example: "TO_DATE('2024-02-29')", Answer: "2024-02-29",
 			least: 1, most: 2, bind: bindParsed(date.Null()), run: parsed(parseDate, func(v int64) int64 { return sqlvalue.FloorDiv(v, microsPerDay) })},
-		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, precision]|text[, pattern[, zone]]", Doc: "Converts epoch milliseconds (seconds with precision 0, or microseconds with precision 6) to TIMESTAMP_LTZ, or parses a string in UTC or the given time zone. Returns NULL outside the years 0 to 9999. As in Flink, fractional seconds require a DOUBLE rather than a DECIMAL.",
+		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, precision]|text[, pattern[, zone]]", Doc: "Converts epoch milliseconds (seconds with precision 0, or microseconds with precision 6) to TIMESTAMP_LTZ, or parses a string in UTC or the given time zone. The year must be from 0 to 9999. As in Flink, fractional seconds require a DOUBLE rather than a DECIMAL.",
 			Example: "TO_TIMESTAMP_LTZ(1700000000, 0) = TO_TIMESTAMP_LTZ(1700000000000)", Answer: "TRUE", least: 1, most: 3, bind: bindInstant, run: byRowUnless(epochInstants, instantOf)},
 		{Name: "UNIX_TIMESTAMP", Args: "[text[, pattern]]", Doc: "Returns the current Unix time in seconds, or converts a string in the session time zone to Unix time.", Example: "UNIX_TIMESTAMP('1970-01-01 00:01:00')", Answer: "60", most: 2, Impure: true,
 			bind: func(b *binding) (sqltype.Type, error) {
@@ -43,23 +52,28 @@ func timeTexts() []Function {
 				zone, _ := u.memory.(*time.Location) // prepared
 				u.formatted(e, i, time.Unix(a[0].Ints[i], 0).In(zone), givenPattern(a, i), true)
 			})},
-		{Name: "CONVERT_TZ", Args: "text, from_zone, to_zone", Doc: "Converts a date-time string from one time zone to another. An unknown time zone is treated as UTC.", Example: "CONVERT_TZ('2024-01-01 12:00:00', 'UTC', 'Asia/Tokyo')", Answer: "2024-01-01 21:00:00",
+		{Name: "CONVERT_TZ", Args: "text, from_zone, to_zone", Doc: "Converts a date-time string from one time zone to another.", Example: "CONVERT_TZ('2024-01-01 12:00:00', 'UTC', 'Asia/Tokyo')", Answer: "2024-01-01 21:00:00",
 			least: 3, most: 3, bind: gives(text.Null(), text), run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				v, _, ok := parseLeniently(a[0].Texts[i], usual) // as in Flink, a fraction is ignored
 				if !ok {
 					u.null(e, i)
 					return
 				}
-				u.written(e, i, toLocal(zoneOr(a[2].Texts[i]), toLaterInstant(zoneOr(a[1].Texts[i]), v)), usual)
+				u.written(e, i, toLocal(u.zoneOf(e, i, a[2]), toLaterInstant(u.zoneOf(e, i, a[1]), v)), usual)
 			})},
 	}
 }
 
-// zoneOr returns a zone, or UTC for an ID that Java's TimeZone does not know, which includes offsets without GMT.
-func zoneOr(id string) *time.Location {
+// zoneOf returns the zone that an argument names. An unknown zone fails the row of a strict call. Otherwise it is UTC, as
+// in Flink, and so is an offset without GMT.
+func (u *unit) zoneOf(e *Eval, i int32, ids *Vector) *time.Location {
+	id := ids.Texts[i]
 	_, isOffset := timezone.Offset(id)
 	zone, err := timezone.Load(id)
-	if err != nil || isOffset && !strings.HasPrefix(id, "GMT") {
+	if err != nil && u.node.Strict {
+		e.fail(i, "%s: unknown time zone %q", u.node.Name, clipped(id))
+	}
+	if err != nil || isOffset && !u.node.Strict && !strings.HasPrefix(id, "GMT") {
 		return time.UTC
 	}
 	return zone
@@ -96,9 +110,6 @@ func (b *binding) checkPattern(i int) error {
 	err := b.want(i, text)
 	if p := b.args[i]; err == nil && p.Op == OpConstant && !p.Value.Null {
 		_, err = appendPattern(nil, wallClock(0), p.Value.Text, b.name != "DATE_FORMAT")
-		if strings.HasPrefix(b.name, "TO_TIMESTAMP") {
-			b.coercion.warnIfOffsetIsIgnored(b.name, p)
-		}
 	}
 	return err
 }
@@ -202,6 +213,11 @@ func bindParsed(result sqltype.Type) func(*binding) (sqltype.Type, error) {
 	}
 }
 
+func bindTimestamp(b *binding) (sqltype.Type, error) {
+	b.used = len(b.args) > 1 && (b.coercion.Strict || strings.HasPrefix(b.name, tryPrefix)) && canHaveZone(b.args[1])
+	return bindParsed(wall.Null())(b)
+}
+
 // parsed returns a kernel that parses a string in the default format, or with a pattern to microseconds.
 func parsed(usually func(string) (int64, bool), of func(micros int64) int64) kernel {
 	return byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
@@ -211,7 +227,11 @@ func parsed(usually func(string) (int64, bool), of func(micros int64) int64) ker
 			if u.node.Type.Kind == sqltype.Date {
 				v, _, ok = parseLeniently(a[0].Texts[i], a[1].Texts[i])
 			} else {
-				v, ok = parsePattern(a[0].Texts[i], a[1].Texts[i])
+				var given *time.Location
+				if v, given, ok = parsePattern(a[0].Texts[i], a[1].Texts[i]); given != nil && u.node.Zone != "" {
+					session, _ := u.memory.(*time.Location) // prepared
+					v = toLocal(session, toInstant(given, v))
+				}
 			}
 			v = of(v)
 		} else {
@@ -277,11 +297,14 @@ func instantOf(e *Eval, u *unit, i int32, a []*Vector) {
 	if u.args[0].storage == inTexts {
 		v, ok := parseTimestamp(a[0].Texts[i])
 		zone := time.UTC
-		if len(a) > 1 {
-			v, ok = parsePattern(a[0].Texts[i], a[1].Texts[i])
-		}
 		if len(a) > 2 {
-			zone = zoneOr(a[2].Texts[i])
+			zone = u.zoneOf(e, i, a[2])
+		}
+		if len(a) > 1 {
+			var given *time.Location
+			if v, given, ok = parsePattern(a[0].Texts[i], a[1].Texts[i]); given != nil && u.node.Strict {
+				zone = given
+			}
 		}
 		if u.out.Ints[i] = sqlvalue.FloorTime(toInstant(zone, v), 3); !ok {
 			u.null(e, i)

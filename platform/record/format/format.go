@@ -202,6 +202,8 @@ type Options struct {
 	Schema string
 	// Message names one of the messages that the schema has.
 	Message string
+	// CheckNames makes the JSON decoder reject a record that has a missing column under a similar name.
+	CheckNames bool `json:",omitempty"`
 	// ExactNumbers makes the JSON, Avro and Parquet decoders reject an integer that a floating-point column would round.
 	ExactNumbers bool `json:",omitempty"`
 	// StrictPresence makes a Protobuf encoder reject a row if its message cannot express which values are NULL.

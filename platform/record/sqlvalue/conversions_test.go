@@ -81,7 +81,7 @@ func TestNumbersAreConvertedAsDefinedOrRejected(t *testing.T) {
 
 func checkCast(t *testing.T, from *column, to model.Type) {
 	t.Helper()
-	cast := latest.Correct(must(expr.CastChecked(expr.Column("a", from.typ), sqlType(to), "UTC")))
+	cast := must(latest.Assign(expr.Column("a", from.typ), sqlType(to), true))
 	results := evaluate(cast, from.batch(t))
 	for i, v := range from.models {
 		var want model.Value

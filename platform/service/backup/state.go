@@ -9,9 +9,15 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
+	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/service/backup/archive"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // savepoint enters a staged savepoint, unless an earlier try has.
@@ -78,7 +84,11 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 		from, note = catalog.PositionsStart, "all its sources start at their first record"
 		delete(p.lost, key)
 	}
-	nonce := newNonce()
+	nonce, repeated := newNonce(), repeatedOutput(d, graph, topics)
+	if len(repeated) > 0 {
+		p.notes = append(p.notes, fmt.Sprintf("pipeline %s kept running after its savepoint, so its later output to %s will be duplicated, and weir pipeline resume requires "+
+			"--allow-duplicates (use weir backup create --stop to avoid this)", key, strings.Join(repeated, ", ")))
+	}
 	s := p.add("pipeline", d.Namespace, d.Name, doneMade, step{
 		before: func(ctx context.Context) error {
 			return service.KeepDefinition(ctx, p.r.texts[d.Revision.Graph], p.r.texts[d.Revision.Spec])
@@ -87,6 +97,7 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 			c := &catalog.ApplyPipeline{At: p.now(), Namespace: d.Namespace, Name: d.Name, Nonce: nonce, Revision: revision, Desired: catalog.DesiredStopped}
 			if d.Savepoint != 0 {
 				c.From = catalog.StartFrom{Savepoint: p.ids[d.Savepoint], Positions: from}
+				c.Repeats = len(repeated) > 0
 				c.Diverges = d.RanOn || from != catalog.PositionsKeep
 			}
 			return c
@@ -102,10 +113,24 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 	return nil
 }
 
+// repeatedOutput returns the destinations to which a restored pipeline would append rows for a second time.
+func repeatedOutput(d *archive.Pipeline, g *jobgraph.Graph, topics map[string]*restoredTopic) (destinations []string) {
+	for _, o := range g.Operators() {
+		c := physical.As[sink.Config](o)
+		if !d.RanOn || c == nil || c.Overwrites() || deadletter.IsSink(o.ID) || lineage.ConnectorOf(o).SinkCapabilities().Discards {
+			continue
+		}
+		if _, at := pipelines.Connection(o); topics[at.Topic] == nil || !topics[at.Topic].empty {
+			destinations = append(destinations, pipelines.Endpoint(o))
+		}
+	}
+	return destinations
+}
+
 // differs says why a pipeline is not what an earlier try made of the backup; empty if it is.
 func (p *plan) differs(old *catalog.Pipeline, r *catalog.Revision, d *archive.Pipeline) string {
-	switch {
-	case old.Current.Graph != r.Graph || old.Current.Spec != r.Spec || !slices.Equal(old.Current.Modules, r.Modules):
+	switch first := deploy.BeforeMigration(p.view, old); {
+	case first.Graph != r.Graph || first.Spec != r.Spec || !slices.Equal(first.Modules, r.Modules):
 		return "its definition differs"
 	case old.Job.Attempt != 0 || old.Desired != catalog.DesiredStopped:
 		return "it has been started since the restore"
@@ -127,15 +152,6 @@ func (p *plan) positions(ctx context.Context, d *archive.Pipeline, topics map[st
 		return nil // it is refused anyway, and topics may be others'
 	}
 	key, options := catalog.Key(d.Namespace, d.Name), &p.r.service.options
-	_, writes := pipelines.TopicsOf(p.r.graphs[d.Revision.Graph])
-	if d.RanOn {
-		for _, name := range writes {
-			if t := topics[name]; t != nil && !t.empty {
-				p.notes = append(p.notes, fmt.Sprintf("pipeline %s kept running after its savepoint, so the records that it has since published to topic %s will be duplicated "+
-					"(use weir backup create --stop to avoid this)", key, name))
-			}
-		}
-	}
 	if d.Savepoint == 0 || d.Positions != "" {
 		return nil
 	}

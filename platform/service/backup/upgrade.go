@@ -65,9 +65,7 @@ func (w archivedWorld) choose(graph, text []byte) (migrate.Choice, error) {
 	if err != nil || !migrate.IsFormer(g) {
 		return migrate.Choice{Route: "none"}, err
 	}
-	text = migrate.Text(text)
-	compiled, _ := frontend.Parse(text, nil) // a partial result counts if it continues the graph
-	return deploy.Preview{World: w, Namespace: w.pipeline.Namespace, Graph: g, ModuleName: w.moduleName}.Choose(text, compiled)
+	return deploy.Preview{World: w, Namespace: w.pipeline.Namespace, Graph: g, ModuleName: w.moduleName}.Choose(migrate.Text(text), frontend.ParseMetered)
 }
 
 func (w archivedWorld) moduleName(digest string) string {

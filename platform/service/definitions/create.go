@@ -85,7 +85,26 @@ func (x *execution) createPipeline(ctx context.Context, d *frontend.Definition) 
 	if err != nil {
 		return err
 	}
+	if _, exists := x.deploy.Catalog().PipelineNamed(x.namespace, name); !exists && d.Verb == "INSERT" && !x.namesPipeline() {
+		other, err := x.deploy.SameInsert(ctx, x.namespace, s.text)
+		if err != nil {
+			return x.locate(d, s, err)
+		}
+		if other != "" {
+			return reject(d.Statement, "to replace it, use CREATE OR REPLACE PIPELINE; to run both, name this one with CREATE PIPELINE name AS INSERT …",
+				"pipeline %s already writes from the same source to this destination, so its rows could be duplicated", other)
+		}
+	}
 	return x.deployScript(ctx, d, "pipeline "+name, s)
+}
+
+func (x *execution) namesPipeline() bool {
+	for _, l := range x.locals {
+		if set, ok := l.Statement.(*syntax.Set); ok && set.Option.Key == nameSetting {
+			return true
+		}
+	}
+	return false
 }
 
 // insertName names the pipeline of a plain INSERT. The default depends only on the statement, so a retry writes no duplicates.
@@ -171,7 +190,7 @@ func (x *execution) apply(ctx context.Context, d *frontend.Definition, what stri
 	return out, err
 }
 
-// warnOfOtherWriters adds a note if another pipeline writes to the destination of a new one, as after a retry with another spelling.
+// warnOfOtherWriters adds a note if another pipeline writes to the destination of a new one.
 func (x *execution) warnOfOtherWriters(ctx context.Context, uid string) {
 	p, ok := x.deploy.Catalog().Pipeline(uid)
 	if !ok {

@@ -57,7 +57,7 @@ func (s *Service) Control(what, namespace, name string, change func(*catalog.Pip
 func (s *Service) ResumePipeline(ctx context.Context, p *catalog.Pipeline, r *weirv1.ResumePipelineRequest) (*weirv1.Pipeline, error) {
 	from := catalog.StartFrom{Checkpoint: r.GetFromCheckpoint(), AllowDuplicates: r.GetAllowDuplicates()}
 	if last := p.Job.Last; from.Checkpoint == 0 || last != nil && from.Checkpoint == last.ID {
-		from = catalog.StartFrom{} // where it starts anyway
+		from = catalog.StartFrom{AllowDuplicates: p.Repeats && from.AllowDuplicates} // where it starts anyway
 		if last != nil && last.Logged && AtRest(p) && r.GetDoubt() == weirv1.ResumePipelineRequest_DOUBT_UNSPECIFIED {
 			from.Checkpoint = last.ID // selects the bucket's copy, if the job still refers to the checkpoint log
 		}

@@ -120,8 +120,8 @@ type Options struct {
 	Interval time.Duration
 	// Patience is how long load has to last before it changes a parallelism; zero: the scheduler's default.
 	Patience scheduler.ScaleDelays
-	// Letters is how much a topic of dead letters keeps that is made here; nil: DefaultLetterLimits.
-	Letters *catalog.Retention
+	// Letters is the retention of new dead-letter topics.
+	Letters catalog.Retention
 	Clock   func() time.Time
 	Log     *slog.Logger // nil: nothing is said
 
@@ -167,9 +167,6 @@ func New(o Options) *Service {
 	}
 	if o.Patience == (scheduler.ScaleDelays{}) {
 		o.Patience = scheduler.DefaultScaleDelays
-	}
-	if o.Letters == nil {
-		o.Letters = &DefaultLetterLimits
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)

@@ -9,9 +9,6 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// DefaultLetterLimits is the default retention of a dead-letter topic.
-var DefaultLetterLimits = catalog.Retention{MaxAgeMs: (30 * 24 * time.Hour).Milliseconds(), MaxBytes: 64 << 20}
-
 // restartSpare is the approximate duration of a restart, including the lease of a lost worker.
 const restartSpare = 5 * time.Second
 

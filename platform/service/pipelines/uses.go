@@ -29,7 +29,7 @@ type Uses struct {
 	DeadLetters          string     // the topic of its dead letters; empty: there is none
 	outside              []string   // what it reads that is no topic
 	Sources              []Source
-	upserts              []string // the topics in Writes that receive upserts
+	upserts              map[string][]string // the keys of the topics in Writes that receive upserts
 	// NotBackfilled is set if an operator was changed without a backfill.
 	NotBackfilled bool
 	// Former and Faults are the results of migrate.IsFormer and migrate.Faults. Only UsesOf sets them.
@@ -62,8 +62,8 @@ func (s *Service) Users(ctx context.Context, namespace, topic string) (topics.Us
 		if writes {
 			out.Writers = append(out.Writers, p.Name)
 		}
-		if slices.Contains(u.upserts, key) {
-			out.UpsertWriters = append(out.UpsertWriters, p.Name)
+		if columns, ok := u.upserts[key]; ok {
+			out.UpsertWriters, out.UpsertKeys = append(out.UpsertWriters, p.Name), append(out.UpsertKeys, columns)
 		}
 		if (reads || writes) && Runs(p) {
 			out.Running = append(out.Running, p.Name)
@@ -106,7 +106,7 @@ func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error)
 }
 
 func GraphUses(g *jobgraph.Graph) Uses {
-	var u Uses
+	u := Uses{upserts: map[string][]string{}}
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {
 			o := &g.Stages[i].Operators[j]
@@ -126,7 +126,7 @@ func GraphUses(g *jobgraph.Graph) Uses {
 			} else {
 				u.Writes = append(u.Writes, at.Topic)
 				if c, err := physical.Load[sink.Config](o); err == nil && c.Mode == connector.Upsert {
-					u.upserts = append(u.upserts, at.Topic)
+					u.upserts[at.Topic] = c.Key
 				}
 				if planner.IsDeadLetters(o.ID) {
 					u.DeadLetters = at.Topic

@@ -19,6 +19,14 @@ func (t *tables) Columns(name string) ([]query.Field, bool, error) {
 	if err != nil {
 		return nil, true, err
 	}
+	upserts, key, err := t.topics.Upserts(t.ctx, topic, inferred)
+	if err == nil && upserts != "" && key == nil && len(inferred.Columns) > 0 {
+		err = fmt.Errorf("cannot infer the primary key of table %s: %s; declare it with CREATE TABLE and PRIMARY KEY, or without a key to read every version", name, upserts)
+	}
+	if err != nil {
+		return nil, true, err
+	}
+	t.keys[name] = key
 	if !inferred.Typed {
 		t.inferred = append(t.inferred, name)
 	}
@@ -31,6 +39,9 @@ func (t *tables) Columns(name string) ([]query.Field, bool, error) {
 	t.notes = append(t.notes, fmt.Sprintf("inferred schema of %s: (%s)", name, joined(definitions)))
 	return fields, true, nil
 }
+
+// Key implements sqlfile.KeyedTopics.
+func (t *tables) Key(name string) []string { return t.keys[name] }
 
 func isJSONObject(value []byte) bool {
 	return bytes.HasPrefix(bytes.TrimSpace(value), []byte("{")) && json.Valid(value)

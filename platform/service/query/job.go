@@ -27,15 +27,17 @@ const progressEvery = 500 * time.Millisecond
 
 // Job is a planned query, as a controller sends it to a worker.
 type Job struct {
-	UID       string               `json:"uid"`
-	Namespace string               `json:"namespace"`
-	Graph     *jobgraph.Graph      `json:"graph"`
-	Bounded   bool                 `json:"bounded,omitempty"`
-	Inferred  []string             `json:"inferred,omitempty"`   // the topics whose column types were guessed
-	Sampled   []string             `json:"sampled,omitempty"`    // the sources of declared tables whose column types were guessed
-	NonFinite bool                 `json:"non_finite,omitempty"` // see Service.KeepNonFinite
-	Progress  bool                 `json:"progress,omitempty"`
-	Limits    catalog.MemoryLimits `json:"limits,omitzero"` // of the namespace
+	UID       string          `json:"uid"`
+	Namespace string          `json:"namespace"`
+	Graph     *jobgraph.Graph `json:"graph"`
+	Bounded   bool            `json:"bounded,omitempty"`
+	Inferred  []string        `json:"inferred,omitempty"` // the topics whose column types were guessed
+	// SkipsInvalid is set if the script asks to skip and count the records that cannot be decoded.
+	SkipsInvalid bool                 `json:"skips_invalid,omitempty"`
+	Sampled      []string             `json:"sampled,omitempty"`    // the sources of declared tables whose column types were guessed
+	NonFinite    bool                 `json:"non_finite,omitempty"` // see Service.KeepNonFinite
+	Progress     bool                 `json:"progress,omitempty"`
+	Limits       catalog.MemoryLimits `json:"limits,omitzero"` // of the namespace
 	// Filters contains the filters of undeclared topics, by source.
 	Filters map[string]SourceFilter `json:"filters,omitempty"`
 	Cutoff  *Cutoff                 `json:"cutoff,omitempty"`
@@ -79,6 +81,7 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 	account.OnAbort(cancel)
 	out := newAnswers(ctx, account)
 	out.nonFinite, out.fail, out.sources = job.NonFinite, cancel, sourcesOf(job.Graph)
+	out.skipsInvalid = job.SkipsInvalid
 	out.inferred, out.sampled, out.filters = job.Inferred, job.Sampled, job.Filters
 	if job.Cutoff != nil {
 		var err error

@@ -158,6 +158,7 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 	}
 	job := s.newJob(prefix, tables.namespace, plan.Graph)
 	job.Bounded, job.Inferred, job.Sampled = script.Once, tables.inferred, script.Sampled
+	job.SkipsInvalid = script.SkipsInvalid
 	job.Filters = sourceFilters(script.File, script.Undeclared)
 	if script.Once && len(script.Undeclared) > 0 {
 		job.Cutoff = cutoffOf(script.File)
@@ -179,6 +180,7 @@ func columnsOf(script *sqlfile.Script) (out []*weirv1.QueryColumn) {
 func (s *Service) tables(ctx context.Context, namespace string) *tables {
 	st := statementOf(ctx)
 	t := &tables{ctx: ctx, topics: s.options.Topics, pipelines: s.options.Pipelines, namespace: topics.Namespace(namespace), parsed: st.Parsed, supplied: st.Tables}
+	t.keys = map[string][]string{}
 	t.views = &queryViews{service: s, held: map[string]*held{}, manifests: map[string]*snapshot.Manifest{}}
 	return t
 }
@@ -294,6 +296,7 @@ type tables struct {
 	supplied    map[string]*Supplied
 	usesSecrets bool                                             // the planner has looked up a secret
 	drafts      func(name string) (statement string, found bool) // pending changes to persistent tables; nil if there are none
+	keys        map[string][]string                              // see Key
 }
 
 // Module implements planner.World.

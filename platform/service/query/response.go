@@ -35,14 +35,15 @@ type answers struct {
 	ctx      context.Context
 	account  *memory.Account
 	portions chan portion
-	// fail ends the query when a row cannot be computed. Malformed records are only counted.
-	fail      context.CancelCauseFunc
-	sources   map[string]bool         // by operator ID
-	inferred  []string                // see Job.Inferred
-	sampled   []string                // see Job.Sampled
-	filters   map[string]SourceFilter // see Job.Filters
-	cutoff    *cutoffCheck
-	nonFinite bool // see Service.KeepNonFinite
+	// fail ends the query when a row cannot be decoded or computed.
+	fail         context.CancelCauseFunc
+	sources      map[string]bool         // by operator ID
+	inferred     []string                // see Job.Inferred
+	sampled      []string                // see Job.Sampled
+	filters      map[string]SourceFilter // see Job.Filters
+	cutoff       *cutoffCheck
+	skipsInvalid bool // see Job.SkipsInvalid
+	nonFinite    bool // see Service.KeepNonFinite
 
 	mu      sync.Mutex // guards what follows
 	refused uint64
@@ -150,14 +151,19 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 	return a.put(m, bytes)
 }
 
-// reject handles a dead letter. It counts a malformed record, which a query skips, and returns an error if the result would
-// lack a valid row.
+// reject handles a dead letter. It returns an error if the result would lack a row, and otherwise counts the record. In a topic
+// with an inferred schema, only JSON objects are rows.
 func (a *answer) reject(letters *batch.Batch, row int) error {
 	field := func(column int) []byte { return letters.Columns[column].BytesAt(row) }
-	switch topic, source := string(field(topicColumn)), string(field(operatorColumn)); {
+	topic, source := string(field(topicColumn)), string(field(operatorColumn))
+	switch guessed := slices.Contains(a.inferred, topic) || slices.Contains(a.sampled, source); {
 	case !a.sources[source]:
 		return &EvaluationError{Reason: string(field(reasonColumn))}
-	case (slices.Contains(a.inferred, topic) || slices.Contains(a.sampled, source)) && isJSONObject(field(valueColumn)):
+	case a.skipsInvalid:
+	case !guessed:
+		return &EvaluationError{Reason: fmt.Sprintf("a record does not fit table %s: %s; correct the table, or skip such records with SET 'pipeline.errors' = 'dead_letter'",
+			source, field(reasonColumn))}
+	case isJSONObject(field(valueColumn)):
 		if a.compiled[source].excludes(field(valueColumn)) {
 			return nil
 		}

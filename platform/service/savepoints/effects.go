@@ -42,7 +42,7 @@ func (s *Service) sinkEffect(ctx context.Context, sp *catalog.Savepoint, op *job
 		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_UNAFFECTED, "the sink does not store its output"
 	case op.Kind == view.Kind:
 		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_OVERWRITTEN, "the view is reset to the savepoint and updated from there"
-	case c.Mode == connector.Upsert || len(c.Key) > 0:
+	case c.Overwrites():
 		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_OVERWRITTEN, "rows are replaced by key; keys that are not written again keep their values"
 	default:
 		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_DUPLICATES, "output after the savepoint is written again"

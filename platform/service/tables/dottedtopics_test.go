@@ -52,7 +52,7 @@ func TestTopicsWithDotsKeepTheirOwnRecords(t *testing.T) {
 	u.expect(u.weir("topic", "delete", "shop"), "deleted topic")
 	delete(topics, "shop")
 	for name := range topics {
-		u.wants("SELECT COUNT(*), MAX(origin) FROM `"+name+"`", "\n1 "+name+"\n")
+		u.wants("CREATE TABLE `"+name+"` (origin STRING) WITH ('connector' = 'topic', 'topic' = '"+name+"'); SELECT COUNT(*), MAX(origin) FROM `"+name+"`", "\n1 "+name+"\n")
 	}
 	s.Close()
 	u, s = start(t, t.TempDir())

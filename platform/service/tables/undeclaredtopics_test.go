@@ -33,7 +33,7 @@ CREATE MATERIALIZED VIEW totals AS SELECT SUM(amount) AS amount, CAST(MAX(sold) 
 {"city":"Oslo","amount":1}
 {"city":"Rome","amount":2,"sold":"2024-01-01T10:00:00.000001Z"}`)
 	u.awaitCSV("SELECT * FROM totals", "3.5,2024-01-01 10:00:00.000001")
-	u.awaitCSV("SELECT * FROM counts", "Rome")
+	u.awaitCSV("SELECT COUNT(*), SUM(n), MIN(city) FROM counts", "\n1,1,Rome")
 
 	const reader = "CREATE MATERIALIZED VIEW cities AS SELECT COUNT(*) AS n, MAX(city) AS city FROM counts"
 	apply("reader", reader, "pipeline writer writes upserts")

@@ -106,9 +106,6 @@ const (
 // DeduplicationWindow is how long a topic of messages knows an idempotency key.
 const DeduplicationWindow = jetstream.DuplicateWindow
 
-// requiredSystemBytes limits a system topic that has no size limit of its own, if the NATS account requires one.
-const requiredSystemBytes = 256 << 20
-
 // CreateSystem makes a topic that Weir itself needs, say for dead letters, if it is not there.
 func (s *Service) CreateSystem(ctx context.Context, namespace, name, why string, keep catalog.Retention) (*catalog.Topic, error) {
 	if t, ok := s.options.Node.View().Topic(namespace, name); ok {
@@ -120,7 +117,7 @@ func (s *Service) CreateSystem(ctx context.Context, namespace, name, why string,
 		c.Retention.MaxBytes = 0
 		t, err = s.create(ctx, c)
 	} else if errors.Is(err, jetstream.ErrSizeRequired) {
-		c.Retention.MaxBytes = requiredSystemBytes
+		c.Retention.MaxBytes = jetstream.RequiredSystemBytes
 		t, err = s.create(ctx, c)
 	}
 	if errors.Is(err, catalog.ErrExists) { // somebody else was quicker

@@ -1,9 +1,11 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
@@ -30,20 +32,33 @@ func (s *Service) DescribeTable(ctx context.Context, namespace, name string) (d 
 	if !ok {
 		return d, fmt.Errorf("topic %q not found", name)
 	}
-	users, err := s.users(ctx, Namespace(namespace), name)
-	if err != nil {
-		return d, err
-	}
 	inferred, err := s.InferColumns(ctx, topic)
-	switch d.Sampled = inferred.Columns; {
+	upserts, _, failed := s.Upserts(ctx, topic, inferred)
+	d.Sampled, d.Upserts = inferred.Columns, upserts
+	return d, cmp.Or(failed, err)
+}
+
+// Upserts returns the evidence that the records of a topic replace each other, or an empty string. It also returns their key if
+// all writers agree on one that the sample contains.
+func (s *Service) Upserts(ctx context.Context, topic jetstream.Topic, sample Inference) (evidence string, key []string, err error) {
+	users, err := s.users(ctx, Namespace(topic.Namespace), topic.Name)
+	switch {
+	case err != nil:
 	case len(users.UpsertWriters) > 0:
-		d.Upserts = "pipeline " + users.UpsertWriters[0] + " writes upserts to its topic"
+		evidence, key = "pipeline "+users.UpsertWriters[0]+" writes upserts to its topic", users.UpsertKeys[0]
+		differs := func(other []string) bool { return !slices.Equal(other, key) }
+		isMissing := func(name string) bool {
+			return !slices.ContainsFunc(sample.Columns, func(c jsonsample.Column) bool { return c.Name == name })
+		}
+		if slices.ContainsFunc(users.UpsertKeys, differs) || slices.ContainsFunc(key, isMissing) {
+			key = nil
+		}
 	case topic.Tiering != nil && topic.Tiering.TombstoneRetention > 0:
-		d.Upserts = "its topic is compacted by key"
-	case inferred.tombstones:
-		d.Upserts = "its topic contains tombstones"
+		evidence = "its topic is compacted by key"
+	case sample.tombstones:
+		evidence = "its topic contains tombstones"
 	}
-	return d, err
+	return evidence, key, err
 }
 
 // InferColumns returns the columns of a topic's typed records, or else infers them from its first JSON records.

@@ -39,6 +39,7 @@ type Users struct {
 	Readers, Writers []string
 	Running          []string // those of them that run or are to run
 	UpsertWriters    []string
+	UpsertKeys       [][]string // of each of the UpsertWriters
 }
 
 // Options is what a service needs.

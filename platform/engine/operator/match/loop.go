@@ -148,7 +148,7 @@ func (v varying) isMonotonic(n *expr.Node) bool {
 	}
 	ok, from := false, n.Args[at].Type.Kind
 	switch n.Name {
-	case "+", "-", "NEGATE":
+	case "+", "-", "NEGATE", expr.CheckedSum:
 		ok = n.Type.Kind.Numeric()
 	case "*", "/":
 		factor := n.Args[1-at].Value

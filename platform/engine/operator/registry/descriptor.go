@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -40,6 +41,7 @@ type Deps struct {
 	Sink      sink.Deps
 	Lookup    lookupjoin.Deps
 	Functions udf.Deps
+	Tables    changelognormalize.Deps
 	// AuthorizeFile returns an error if a pipeline may not read a file. If it is nil, all files are allowed.
 	AuthorizeFile func(pipelineUID, path string) error
 }

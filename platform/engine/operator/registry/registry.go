@@ -160,7 +160,7 @@ var descriptors = []Descriptor{
 	{
 		Kind: changelognormalize.Kind, Description: "Stores the latest row per key, to turn upserts into retractions", ReplacesByKey: true,
 		facts:  fixed(Facts{StoresTable: true}),
-		Origin: SQL, Plan: native.Typed(changelognormalize.Plan), New: plain(changelognormalize.New),
+		Origin: SQL, Plan: native.Typed(changelognormalize.Plan), New: func(d Deps) operator.Operator { return changelognormalize.With(d.Tables) },
 		Config: reflect.TypeFor[changelognormalize.Config](), label: template("latest row{by}"), ImplicitStates: changelognormalize.ImplicitStates,
 	},
 	{

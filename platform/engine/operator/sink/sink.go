@@ -41,6 +41,9 @@ type Config struct {
 	Deferred bool `json:"deferred,omitempty"`
 }
 
+// Overwrites reports whether a row that is written again replaces the earlier one.
+func (c *Config) Overwrites() bool { return c.Mode == connector.Upsert || len(c.Key) > 0 }
+
 // Deps is what the operator needs from its server.
 type Deps struct {
 	// Open makes the connector's sink for rows of that schema.

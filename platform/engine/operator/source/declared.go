@@ -90,6 +90,11 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 		d.rows = d.rows[:0]
 		return o.give(v)
 	}
+	removeKey := func(row int32) {
+		if o.turnIntoDelete(b, int(row)) {
+			times[row], d.rows = batch.NoTime, append(d.rows, row)
+		}
+	}
 	for n := range b.Len() {
 		row := int32(b.Row(n))
 		if at.Null(row) {
@@ -100,6 +105,7 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 			if err := o.withoutTime(b, int(row)); err != nil {
 				return err
 			}
+			removeKey(row)
 			continue
 		}
 		times[row] = at.Ints[row]
@@ -113,6 +119,7 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 			if err := o.rejectRow(o.tooFar(times[row]), b, int(row)); err != nil {
 				return err
 			}
+			removeKey(row)
 			continue
 		}
 		if times[row] <= s.Watermark && s.Watermark > sent {

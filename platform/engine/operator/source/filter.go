@@ -56,12 +56,21 @@ func (r restrictions) of(b *batch.Batch, row int) *batch.Restriction {
 	return r[offsetOf(b, row)]
 }
 
+// restrictionOf returns the restriction of a row. The delete of a key requires no other columns.
+func (o *Operator) restrictionOf(b *batch.Batch, row int) *batch.Restriction {
+	r := o.restricted.of(b, row)
+	if r != nil && o.deletesKey(b, row) {
+		return &batch.Restriction{Skip: r.Skip}
+	}
+	return r
+}
+
 // emitRestricted emits each run of rows with equal restrictions as a batch. It takes ownership of b.
 func (o *Operator) emitRestricted(b *batch.Batch) error {
 	defer b.Release()
 	for from, to := 0, 0; from < b.Len(); from = to {
-		r := o.restricted.of(b, b.Row(from))
-		for to < b.Len() && sameRestriction(r, o.restricted.of(b, b.Row(to))) {
+		r := o.restrictionOf(b, b.Row(from))
+		for to < b.Len() && sameRestriction(r, o.restrictionOf(b, b.Row(to))) {
 			to++
 		}
 		v := rowRange(b, from, to)

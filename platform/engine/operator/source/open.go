@@ -31,7 +31,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		o.catchUpSince = ctx.Clock()
 	}
 	o.startRecorder()
-	o.upserts = hasKey(o.config.Options)
+	o.upserts = keyOption(o.config.Options) != ""
 	rows := ctx.Outputs[Rows]
 	if o.versionKey, err = keyColumns(rows, o.config.VersionKey); err != nil {
 		return err

@@ -12,27 +12,37 @@ import (
 )
 
 // partialDecoder decodes a rejected record once for each of Config.Projections. See ADR 151.
+// In an upsert stream, it first deletes the key of the record, because the previous row is outdated.
 type partialDecoder struct {
 	source  connector.Projector
 	schema  *schema.Schema
 	columns [][]string
+	key     []string // nil if a rejected record does not delete its key
 
 	// These are created for the first rejected record.
 	projections []connector.Projection
+	keyColumns  connector.Projection // can be nil
 	rows        *batch.Builder
 	updating    bool
 }
 
 func (o *Operator) newPartialDecoder() *partialDecoder {
 	source, ok := o.source.(connector.Projector)
-	if !ok || len(o.config.Projections) == 0 {
+	d := &partialDecoder{source: source, schema: o.ctx.Outputs[Rows], columns: o.config.Projections}
+	if o.removesOutdated() {
+		d.key = connector.KeyColumns(keyOption(o.config.Options), d.schema)
+	}
+	if !ok || len(d.columns)+len(d.key) == 0 {
 		return nil
 	}
-	return &partialDecoder{source: source, schema: o.ctx.Outputs[Rows], columns: o.config.Projections}
+	return d
 }
 
 func (d *partialDecoder) open() {
 	d.rows = batch.NewBuilder(d.schema)
+	if columns := projection.Columns(d.schema, d.key); columns != nil {
+		d.keyColumns = d.source.Project(columns)
+	}
 	for _, names := range d.columns {
 		if columns := projection.Columns(d.schema, names); columns != nil {
 			if p := d.source.Project(columns); p != nil {
@@ -69,6 +79,7 @@ func (d *partialDecoder) apply(f *fetched) {
 		if !isProjectable(*r) {
 			continue
 		}
+		d.appendDeletes(&r.Record, copyValid)
 		if r.Missing = d.append(&r.Record, copyValid); r.Missing == nil {
 			continue
 		}
@@ -88,6 +99,34 @@ func (d *partialDecoder) apply(f *fetched) {
 	f.Batch, f.Traced = d.rows.Finish(from.Topic, from.Partition), nil
 	if !d.updating {
 		f.Batch.Kinds = nil
+	}
+}
+
+// appendDeletes calls precede and deletes the keys of a record, as far as its value or else its record key contains them.
+func (d *partialDecoder) appendDeletes(r *connector.Raw, precede func(*connector.Raw)) {
+	if d.keyColumns == nil {
+		return
+	}
+	keys := d.keyColumns(r)
+	if keys == nil {
+		tombstone := *r
+		tombstone.Value = nil
+		if keys = d.keyColumns(&tombstone); keys == nil {
+			return
+		}
+	}
+	defer keys.Release()
+	precede(r)
+	for row := range keys.Len() {
+		for i, f := range d.schema.Fields {
+			if at := keys.Schema.Index(f.Name); at < 0 {
+				d.rows.Column(i).AppendNull()
+			} else {
+				d.rows.Column(i).AppendFrom(&keys.Columns[at], row)
+			}
+		}
+		d.updating = true
+		d.rows.EndReadChange(keys.Time(row), r.Sequence, r.Row, batch.Delete)
 	}
 }
 

@@ -15,12 +15,26 @@ func (o *Operator) deletesKey(b *batch.Batch, row int) bool {
 	return batch.TakesBack(b.Kind(row)) && o.upserts || frame.IsTableKind(b.Kind(row))
 }
 
-// hasKey reports whether the connector options declare a key, which makes the source an upsert stream.
-func hasKey(options json.RawMessage) bool {
+// keyOption returns the key columns that the connector options declare, which make the source an upsert stream.
+func keyOption(options json.RawMessage) string {
 	var o struct {
-		Key any `json:"key"`
+		Key string `json:"key"`
 	}
-	return json.Unmarshal(options, &o) == nil && o.Key != nil && o.Key != ""
+	_ = json.Unmarshal(options, &o) // options of another shape have no key
+	return o.Key
+}
+
+// removesOutdated reports whether a rejected record deletes its key. In a versioned table, the previous version remains valid
+// for its own time.
+func (o *Operator) removesOutdated() bool { return o.upserts && len(o.config.VersionKey) == 0 }
+
+// turnIntoDelete makes a rejected row of a batch that has not been emitted delete its key, and reports whether it has.
+func (o *Operator) turnIntoDelete(b *batch.Batch, row int) bool {
+	if !o.removesOutdated() || b.Kinds == nil {
+		return false
+	}
+	b.Kinds[row] = batch.Delete
+	return true
 }
 
 // timesOf returns a copy of a timestamp column with batch.NoTime in place of NULL.

@@ -17,7 +17,7 @@ func TestDeleteByKeyNeedsNoEventTime(t *testing.T) {
 		config Config
 		want   []int64
 	}{
-		"upsert with a watermark":    {Config{Options: keyed, Declared: &Declared{Time: at, Watermark: at}}, []int64{1, 2, 4}},
+		"upsert with a watermark":    {Config{Options: keyed, Declared: &Declared{Time: at, Watermark: at}}, []int64{1, 2, 3, 4}}, // 3 deletes its key
 		"upsert with event_time":     {Config{Options: keyed, EventTime: "at"}, []int64{1, 2, 4}},
 		"changelog with a watermark": {Config{Declared: &Declared{Time: at, Watermark: at}}, []int64{1, 4}},
 		"changelog with event_time":  {Config{EventTime: "at"}, []int64{1, 4}},

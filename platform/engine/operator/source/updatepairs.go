@@ -243,10 +243,10 @@ func (o *Operator) expireUpdates(now int64) {
 func PairUpdates(c *Config, rows *schema.Schema, read func() (*batch.Batch, error)) (func() (*batch.Batch, error), error) {
 	columns, err := keyColumns(rows, c.VersionKey)
 	if c.AwaitUpdates {
-		pending := newPendingUpdates(rows, columns, hasKey(c.Options))
+		pending := newPendingUpdates(rows, columns, keyOption(c.Options) != "")
 		return func() (*batch.Batch, error) { return pending.pull(read) }, err
 	}
-	u := newUpdatePairs(columns, hasKey(c.Options))
+	u := newUpdatePairs(columns, keyOption(c.Options) != "")
 	return func() (*batch.Batch, error) {
 		f, _ := u.pull(func() (f fetched, ok bool) {
 			f.Batch, f.err = read()

@@ -116,7 +116,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		}
 		return g.result(text, call, strings.ToLower(c.Fold.Name.Text), t.Null())
 	}
-	t, err := aggfunc.TypeOf(fn, arg, len(g.keys) > 0 && len(g.totals()) == 0 || fn == "LISTAGG" && !g.b.Options.Once) // a group always has a string
+	t, err := g.b.aggregateType(fn, arg, len(g.keys) > 0 && len(g.totals()) == 0 || fn == "LISTAGG" && !g.b.Options.Once) // a group always has a string
 	if err != nil {
 		fail(c, "add an explicit CAST", "%v", err)
 	}
@@ -124,7 +124,27 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 	if call.Several {
 		t = percentilesType()
 	}
-	return g.b.aggregateValue(g.result(text, call, strings.ToLower(fn), t), operand)
+	return g.b.aggregateValue(g.b.noteArgument(g.result(text, call, strings.ToLower(fn), t), fn, arg), operand)
+}
+
+// aggregateType is aggfunc.TypeOf, but widens the sum of integers in strict mode.
+func (b *Binder) aggregateType(fn string, arg sqltype.Type, keyed bool) (sqltype.Type, error) {
+	if fn == "SUM" && arg.Kind.Integer() && b.Options.Strict {
+		arg = sqltype.Of(sqltype.BigInt).Or(arg.Nullable)
+	}
+	return aggfunc.TypeOf(fn, arg, keyed)
+}
+
+// isBounded reports whether an aggregate of decimals has an argument with so few digits that no total exceeds 38.
+func (b *Binder) isBounded(aggregate *expr.Node) bool { return b.bounded[aggregate.Name] }
+
+// noteArgument records what isBounded requires, and returns the aggregate.
+func (b *Binder) noteArgument(aggregate *expr.Node, fn string, argument sqltype.Type) *expr.Node {
+	if b.bounded == nil {
+		b.bounded = map[string]bool{}
+	}
+	b.bounded[aggregate.Name] = aggregate.Op == expr.OpColumn && !aggfunc.RequiresPrecise(fn, argument)
+	return aggregate
 }
 
 // distinguishable returns the value by which a DISTINCT aggregate compares arrays, maps or rows.

@@ -55,6 +55,7 @@ type Binder struct {
 	Options   Options
 	// ClockFilters is a result of Query.
 	ClockFilters ClockFilters
+	bounded      map[string]bool // see isBounded
 	// BoundViews, if set, receives the views that are bound.
 	BoundViews map[*syntax.CreateView]bool
 
@@ -167,7 +168,7 @@ func (b *Binder) zone() string {
 // binder returns a binder for expressions over a scope.
 func (b *Binder) binder(s *scope) *scalar.Binder {
 	return &scalar.Binder{
-		Scope: s, Zone: b.zone(), Functions: b.value, Strict: b.Options.Strict, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
+		Scope: s, Zone: b.zone(), Functions: b.value, Strict: b.Options.Strict, IsBounded: b.isBounded, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
 		Collate: b.collateCall,
 	}
 }

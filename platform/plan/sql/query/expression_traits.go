@@ -23,6 +23,7 @@ var totalFunctions = []string{
 	"AND", "OR", expr.InList, "CASE", "IF", "COALESCE", "IFNULL", "CONCAT", "CONCAT_WS", "ARRAY_CONTAINS", "IS NULL", "IS NOT NULL",
 	"IS TRUE", "IS NOT TRUE", "IS FALSE", "IS NOT FALSE", "IS DISTINCT FROM", "IS NOT DISTINCT FROM",
 	"POWER", "SQRT", "EXP", "LN", "LOG10", "LOCATE", "INSTR", "TO_DATE", "TO_TIMESTAMP", "TO_TIMESTAMP_LTZ", "JSON_STRING", expr.KeyTextName,
+	"TRY_TO_DATE", "TRY_TO_TIMESTAMP",
 	expr.SortRecordName, expr.SortRecordValueName, expr.SortedValuesName,
 }
 

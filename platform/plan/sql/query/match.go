@@ -287,11 +287,15 @@ func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 		}
 		call.Separator = separator.Value.Text
 	}
-	t, err := aggfunc.TypeOf(fn, arg, false)
+	t, err := m.b.aggregateType(fn, arg, false)
 	if err != nil {
 		fail(c, "add an explicit CAST", "%v", err)
 	}
 	call.Type, call.As, call.Precise = t, "v", aggfunc.RequiresPrecise(fn, arg)
 	r.Call = &call
+	if m.b.Options.Strict && aggfunc.SumsBigInts(fn, arg) {
+		call.Overflow = aggfunc.MarkOverflow
+		return m.b.call(c, expr.CheckedSum, m.reference(r, t))
+	}
 	return m.reference(r, t)
 }

@@ -27,6 +27,7 @@ type Call struct {
 	Separator          string
 	Fractions          []float64 // the fractions of PERCENTILE
 	Several            bool      // PERCENTILE returns an array
+	Bounded            bool      // a sum of counts, which cannot overflow
 	ID                 string    // the result column
 	spelling           bool      // see groupedByCollation
 }

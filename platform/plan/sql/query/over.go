@@ -253,7 +253,7 @@ func (x *selection) arguments(o *over) {
 	} else if o.fn != "COUNT" {
 		fail(o.at, "", "%s requires an argument", o.fn)
 	}
-	t, err := aggfunc.TypeOf(o.fn, arg, true)
+	t, err := x.aggregateType(o.fn, arg, true)
 	if err != nil {
 		fail(o.at, "add an explicit CAST", "%v", err)
 	}

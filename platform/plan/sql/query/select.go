@@ -234,7 +234,7 @@ func (b *Binder) counted(o *syntax.SetOperation, all *Relation, n int) *Relation
 	var sides [2]*expr.Node
 	for i, c := range all.Columns[n:] {
 		id := b.id("sum")
-		g.calls = append(g.calls, Call{Fn: "SUM", Column: c.ID, ID: id})
+		g.calls = append(g.calls, Call{Fn: "SUM", Column: c.ID, ID: id, Bounded: true})
 		g.results = append(g.results, Column{ID: id, Type: c.Type})
 		sides[i] = expr.Column(id, c.Type)
 	}

@@ -35,6 +35,8 @@ type Binder struct {
 	Functions func(name string) *Function
 	// Strict makes overflows and invalid dates row errors.
 	Strict bool
+	// IsBounded, if set, reports whether the result of an aggregate that Before has returned cannot overflow.
+	IsBounded func(aggregate *expr.Node) bool
 	// Warn, if set, receives warnings about implicit casts.
 	Warn func(at syntax.Node, message, hint string)
 	// Collate is as in expr.Coercion.

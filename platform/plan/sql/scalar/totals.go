@@ -9,11 +9,15 @@ import (
 )
 
 // strictTotal returns a form of an aggregate that fails instead of overflowing, given its ordinary form. The check follows the
-// aggregation, so only the result has to fit, whatever the order of the rows. Other calls are returned unchanged.
+// aggregation, so only the result has to fit, whatever the order of the rows. Other calls are returned unchanged. That
+// includes the sums of integers, which their operators check.
 func (b *Binder) strictTotal(c *syntax.Call, ordinary *expr.Node) (*expr.Node, *syntax.Error) {
 	name, t := c.Name.Text, ordinary.Type
-	grows := slices.Contains([]string{"SUM", "VARIANCE", "VAR_POP", "VAR_SAMP", "STDDEV", "STDDEV_SAMP"}, name) || name == "AVG" && t.Kind == sqltype.Decimal
-	if !grows || !t.Kind.Exact() || len(c.Args) != 1 {
+	sums := (name == "SUM" || name == "AVG") && t.Kind == sqltype.Decimal
+	if !sums && !slices.Contains([]string{"VARIANCE", "VAR_POP", "VAR_SAMP", "STDDEV", "STDDEV_SAMP"}, name) || !t.Kind.Exact() || len(c.Args) != 1 {
+		return ordinary, nil
+	}
+	if sums && b.IsBounded != nil && b.IsBounded(ordinary) {
 		return ordinary, nil
 	}
 	aggregate := func(name string, argument syntax.Expr) (*expr.Node, *syntax.Error) {
@@ -25,7 +29,7 @@ func (b *Binder) strictTotal(c *syntax.Call, ordinary *expr.Node) (*expr.Node, *
 	if err != nil {
 		return nil, err
 	}
-	if t.Kind == sqltype.Decimal || t.Kind == sqltype.BigInt && name != "SUM" { // a decimal that overflows is NULL
+	if t.Kind == sqltype.Decimal || t.Kind == sqltype.BigInt { // a decimal that overflows is NULL
 		count, err := aggregate("COUNT", c.Args[0])
 		if err != nil {
 			return nil, err

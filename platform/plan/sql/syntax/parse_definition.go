@@ -14,6 +14,7 @@ type CreatePipeline struct {
 	Name      Name
 	Replace   bool
 	Force     bool // as in CreateView
+	Cascade   bool // as in CreateView
 	IfMissing bool
 	Insert    *Insert
 }
@@ -33,6 +34,7 @@ func (p *parser) persistable(rest func() Statement) Statement {
 func (p *parser) createPipeline(from Span, replace bool) Statement {
 	s := &CreatePipeline{Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS"), Name: p.name("a pipeline")}
 	s.Force = replace && p.eat("FORCE")
+	s.Cascade = replace && p.eat("CASCADE")
 	p.expect("AS")
 	begin := p.here().Span
 	p.expect("INSERT", "INTO")

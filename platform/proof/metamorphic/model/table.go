@@ -64,7 +64,7 @@ func (c *Contents) Apply(e Event) (records []Record) {
 	t := c.Table
 	key := []byte(t.object(e.Row, t.Key))
 	if e.Bad {
-		return []Record{{key, []byte(`{"c0":`)}}
+		return []Record{{key[1:], []byte(`{"c0":`)}} // a valid key would be deleted
 	}
 	before, after := "null", "null"
 	if replaced := c.change(e); replaced != nil {

@@ -86,6 +86,8 @@ func (o Options) settings(pipeline string) (statements []string) {
 		}
 	}
 	set(true, "pipeline.name", pipeline)
+	set(true, "pipeline.strict", false)       // the model's integers wrap around
+	set(true, "pipeline.allow-inexact", true) // the model has the effects of a TTL, and of conditions that are evaluated once
 	set(o.Mode != Streaming, "execution.runtime-mode", Batch)
 	set(o.Parallelism > 1, "parallelism.default", o.Parallelism)
 	set(!o.Idleness, "table.exec.source.idle-timeout", "0 s")

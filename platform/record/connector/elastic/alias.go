@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-var singleIndexField = connector.Field{Name: "single_index", Type: connector.Flag, Role: connector.RoleTuning, Strict: true,
+var singleIndexField = connector.Field{Name: "single_index", Type: connector.Flag, Role: connector.RoleTuning, Safeguard: true,
 	Doc: "Fails a sink with a key if index is an alias of several indexes, because upserts and deletes would miss the documents in the older ones."}
 
 // aliasedIndex is an index with its aliases by name.

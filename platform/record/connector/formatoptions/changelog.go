@@ -23,6 +23,11 @@ var KeyFormat = connector.Field{Name: "key_format", Also: []string{"key.format"}
 	Doc:     "The format of the record key. The default is raw for one key column and json for multiple key columns.",
 	Choices: []connector.Choice{{Name: string(rowkey.Raw), Doc: "the column's value as a string"}, {Name: string(rowkey.JSON), Doc: "a JSON object with the key columns"}}}
 
+// UnorderedKeys is the option of a partitioned log that accepts a key in partitions without a common order.
+var UnorderedKeys = connector.Field{Name: "unordered_keys", Type: connector.Flag, Role: connector.RoleTuning,
+	Doc: "Applies the records of a primary key in the order of arrival if they are in partitions without a common order. By default, the job then fails, " +
+		"because an older record could replace a newer one."}
+
 // UpsertKey is the option that makes a source an upsert stream.
 var UpsertKey = connector.Field{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The key columns, separated by semicolons. If set, the topic is read as an upsert stream: a record replaces the previous " +
 	"record with the same key, and a record without a value deletes the key. In SQL, declare a PRIMARY KEY instead."}

@@ -34,8 +34,8 @@ var NonFiniteField = connector.Field{Name: NonFinite, Type: connector.Flag, Role
 	Doc: "In JSON, writes NaN and the infinities as strings instead of null."}
 
 // ExactNumbersField is the option of the sources that infer columns from their records.
-var ExactNumbersField = connector.Field{Name: ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: Floats, Strict: true,
-	Doc: "In JSON, Avro and Parquet, an integer that a FLOAT or DOUBLE column would round becomes a dead letter. Enabled automatically for inferred columns."}
+var ExactNumbersField = connector.Field{Name: ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: Floats, Safeguard: true,
+	Doc: "In JSON, Avro and Parquet, an integer that a FLOAT or DOUBLE column would round becomes a dead letter."}
 
 // TextFormats are the formats without a schema.
 var TextFormats = []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated values"}, {Name: "raw", Doc: "unmodified bytes"}}
@@ -48,12 +48,19 @@ var formatFields = []connector.Field{
 	{Name: "delimiter", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The CSV field delimiter. The default is a comma. When reading, Weir can detect another delimiter from the header."},
 }
 
+const checkNames = "check_names"
+
 // ReadFields are the format options of sources.
 var ReadFields = append(slices.Clone(formatFields),
 	connector.Field{Name: "encoding", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The character encoding of the input, such as windows-1252. Set this option if the input is not UTF-8."},
 	connector.Field{Name: "fields", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The names of the CSV fields, separated by semicolons, for data without a header. The default is the columns in their declared order."},
 	connector.Field{Name: "empty_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In CSV, reads an empty field of a string column as an " +
 		"empty string instead of NULL. In SQL, this is enabled automatically unless you set the null option."},
+	connector.Field{Name: checkNames, Type: connector.Flag, Role: connector.RoleEncoding, Safeguard: true,
+		Automatic: func(s connector.Settings) bool {
+			return !s.Has("format") || strings.HasSuffix(s.Text("format"), "json")
+		},
+		Doc: "In JSON, a record becomes a dead letter if it lacks a column, but has a field whose name differs only in case or word separators."},
 	connector.Field{Name: "json_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Allows a string column to accept any JSON value. The column receives the value as JSON text."},
 	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In JSON and CSV, reads an invalid value as NULL if its column is nullable. Otherwise the record becomes a dead letter."},
 	connector.Field{Name: "on_truncate", Type: connector.Text, Role: connector.RoleTuning, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",
@@ -107,6 +114,7 @@ func Of(v connector.Values) format.Options {
 		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal_separator"), Dates: v.Text("date_order"), Spreadsheet: v.Flag("spreadsheet"),
 		EmptyText: v.Flag("empty_as_string"), FieldTypes: v.Text("field_types"), ExactNumbers: v.Flag(ExactNumbers), SkipTruncate: v.Text("on_truncate") == "skip",
 		StrictPresence: v.Flag(StrictPresenceField.Name), FlexibleDates: v.Flag(FlexibleDates), DecimalComma: v.Flag(DecimalComma), NonFinite: v.Flag(NonFinite),
+		CheckNames: v.Flag(checkNames),
 	}
 }
 

@@ -1,6 +1,8 @@
 package formatoptions
 
 import (
+	"strings"
+
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
@@ -23,8 +25,9 @@ var SchemaField = connector.Field{Name: "schema", Type: connector.Text, Role: co
 var MessageField = connector.Field{Name: "message", Also: []string{"protobuf.message-class-name"}, Type: connector.Text, Role: connector.RoleEncoding, Doc: "The Protobuf message type. Required if the schema defines more than one."}
 
 // StrictPresenceField is the option that keeps a sink from writing NULL as a Protobuf default.
-var StrictPresenceField = connector.Field{Name: "strict_presence", Type: connector.Flag, Role: connector.RoleTuning, Strict: true,
-	Doc: "In Protobuf, a row becomes a dead letter if a NULL would be read as zero or empty, or if it sets several members of a oneof."}
+var StrictPresenceField = connector.Field{Name: "strict_presence", Type: connector.Flag, Role: connector.RoleTuning, Safeguard: true,
+	Automatic: func(s connector.Settings) bool { return strings.Contains(s.Text("format"), "protobuf") },
+	Doc:       "In Protobuf, a row becomes a dead letter if a NULL would be read as zero or empty, or if it sets several members of a oneof."}
 
 // CheckRead checks that the format can decode the columns, if its schema is known.
 func CheckRead(spec connector.Spec, v connector.Values, name string, rows *schema.Schema) error {

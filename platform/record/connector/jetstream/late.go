@@ -11,6 +11,9 @@ import (
 // dead letter topics, therefore get a stream only when a client writes to them or waits for their records. Until then they
 // are empty.
 
+// RequiredSystemBytes limits a system topic that has no size limit of its own, if the NATS account requires one.
+const RequiredSystemBytes = 256 << 20
+
 // Empty reports whether a topic has no stream yet.
 func Empty(ctx context.Context, nc *nats.Conn, t Topic) (bool, error) {
 	if !t.Late {
@@ -40,6 +43,10 @@ func (t Topic) make(ctx context.Context, nc *nats.Conn) error {
 	}
 	if errors.Is(err, ErrFull) && t.MaxBytes > 0 { // NATS reserves that much storage, and does not have enough left
 		t.MaxBytes = 0
+		err = Create(ctx, nc, t)
+	}
+	if errors.Is(err, ErrSizeRequired) {
+		t.MaxBytes = RequiredSystemBytes
 		err = Create(ctx, nc, t)
 	}
 	if errors.Is(err, ErrTopicExists) { // another process created it first, with reduced settings

@@ -13,10 +13,10 @@ import (
 	"github.com/weirstream/weir/platform/record/format/typed"
 )
 
-var readExactNumbers = connector.Field{Name: formatoptions.ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: []schema.Kind{schema.Decimal}, Strict: true,
+var readExactNumbers = connector.Field{Name: formatoptions.ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: []schema.Kind{schema.Decimal}, Safeguard: true,
 	Doc: "A value of a numeric without a precision becomes a dead letter if its DECIMAL column would round it."}
 
-var writeExactNumbers = connector.Field{Name: formatoptions.ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Strict: true,
+var writeExactNumbers = connector.Field{Name: formatoptions.ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Safeguard: true,
 	Kinds: []schema.Kind{schema.Int32, schema.Int64},
 	Doc:   "A row becomes a dead letter if a real or double precision column would round one of its integers."}
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -86,14 +87,8 @@ var sourceSpec = connector.Spec{
 		{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stops after reading the records that existed at startup."},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if unread records have been deleted.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "reading continues, and the pipeline status shows a warning"}}},
-	}, slices.Concat([]connector.Field{formatoptions.UpsertKey, formatoptions.KeyFormat, formatoptions.EmptyAsRow, exactNumbersField()}, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
-}
-
-// exactNumbersField is not part of strict mode, which would change the encoding of the sources that already run in it.
-func exactNumbersField() connector.Field {
-	f := formatoptions.ExactNumbersField
-	f.Strict = false
-	return f
+	}, slices.Concat([]connector.Field{formatoptions.UpsertKey, formatoptions.UnorderedKeys,
+		formatoptions.KeyFormat, formatoptions.EmptyAsRow, formatoptions.ExactNumbersField}, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
 }
 
 var sinkSpec = connector.Spec{

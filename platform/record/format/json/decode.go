@@ -35,7 +35,8 @@ type Decoder struct {
 	names   []byte // keys of the map being read, for finding equal ones
 	ends    []int
 
-	warn           func(string) // nil disables the search for suspect fields
+	checkNames     bool         // see format.Options.CheckNames
+	warn           func(string) // can be nil
 	envelopeChecks int
 	failedSearches int
 	started        bool // a record has been read
@@ -49,7 +50,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 	if err := o.CheckNotation(); err != nil {
 		return nil, err
 	}
-	d := &Decoder{root: newObject(s.Fields, ""), anyText: o.AnyText, lenient: o.Lenient, exact: o.ExactNumbers, warn: o.Warn}
+	d := &Decoder{root: newObject(s.Fields, ""), anyText: o.AnyText, lenient: o.Lenient, exact: o.ExactNumbers, warn: o.Warn, checkNames: o.CheckNames}
 	d.dates.Order, d.numbers.Separator = o.Dates, o.Decimal
 	if o.NullGiven {
 		d.null = AppendString(nil, []byte(o.Null))
@@ -113,12 +114,12 @@ func (d *Decoder) object(o *object, depth int) error {
 	if d.careful {
 		return d.carefulObject(o, depth)
 	}
-	base := o.fields[0].col.Len()
+	base, start := o.fields[0].col.Len(), d.pos
 	filled := 0
 	d.pos++
 	if d.blanks() == '}' {
 		d.pos++
-		return d.absent(o, base)
+		return d.absent(o, base, start)
 	}
 	for k := 0; ; k++ {
 		if d.matching && k < len(o.patterns) && (o.patterns[k].strings || o.patterns[k].integers) {
@@ -169,7 +170,7 @@ func (d *Decoder) object(o *object, depth int) error {
 	if filled == len(o.fields) {
 		return nil
 	}
-	return d.absent(o, base)
+	return d.absent(o, base, start)
 }
 
 // name reads a member's name and colon, and gives its field or -1.
@@ -184,14 +185,14 @@ func (d *Decoder) name(o *object, k int) (int, error) {
 	}
 	d.pos++
 	field := o.remember(k, name, d.src[start:d.pos])
-	if field < 0 && d.warn != nil {
+	if field < 0 && (d.warn != nil || d.checkNames) {
 		d.noteUnknown(o, name)
 	}
 	return field, nil
 }
 
-// absent gives null to the columns that the object had nothing for.
-func (d *Decoder) absent(o *object, base int) error {
+// absent gives null to the columns that the object at start had nothing for.
+func (d *Decoder) absent(o *object, base, start int) error {
 	for i := range o.fields {
 		n := &o.fields[i]
 		if n.col.Len() != base {
@@ -200,7 +201,11 @@ func (d *Decoder) absent(o *object, base int) error {
 		if !n.typ.Nullable {
 			return &format.Error{Column: n.path, Offset: d.pos, Reason: "is missing, but the column is not nullable"}
 		}
-		if n.suspect != nil {
+		if n.suspect != nil && d.checkNames && !n.suspect.wraps {
+			if err := d.checkName(o, i, start); err != nil {
+				return err
+			}
+		} else if n.suspect != nil && d.warn != nil {
 			d.warnAboutSuspect(n)
 		}
 		n.col.AppendNull()
@@ -210,7 +215,7 @@ func (d *Decoder) absent(o *object, base int) error {
 
 // carefulObject notes where each value begins, then reads the last of each name.
 func (d *Decoder) carefulObject(o *object, depth int) error {
-	first := len(d.spans)
+	first, start := len(d.spans), d.pos
 	for range o.fields {
 		d.spans = append(d.spans, -1)
 	}
@@ -236,7 +241,7 @@ func (d *Decoder) carefulObject(o *object, depth int) error {
 		}
 	}
 	d.pos, d.spans = end, d.spans[:first]
-	return d.absent(o, base)
+	return d.absent(o, base, start)
 }
 
 // forgive makes null of a value that does not fit its column, if that is asked for and may be.

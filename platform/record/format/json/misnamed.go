@@ -64,3 +64,16 @@ func (d *Decoder) warnAboutSuspect(n *node) {
 		d.warn(fmt.Sprintf("column %s is NULL, because the record names the field %.80q; JSON field names must match exactly", n.path, s.field))
 	}
 }
+
+// checkName returns an error if the object that starts at start and ends at the scanner has a missing column under a similar name.
+func (d *Decoder) checkName(o *object, column, start int) error {
+	var buffer [maxRememberedName]byte
+	return new(Members).Each(d.src[start:d.pos], func(name, _ []byte) error {
+		_, isColumn := o.index[string(name)]
+		if i, similar := o.folded[string(format.AppendFolded(buffer[:0], name))]; isColumn || !similar || i != column {
+			return nil
+		}
+		return &format.Error{Column: o.fields[column].path, Offset: start,
+			Reason: fmt.Sprintf("is missing, but the record has the field %.80q; rename the column, or set check_names to false if the fields are unrelated", name)}
+	})
+}

@@ -51,7 +51,7 @@ func (s *Service) declaredTopic(ctx context.Context, file catalog.Digest) (strin
 		return "", fmt.Errorf("cannot read the pipeline file: %w", err)
 	}
 	if text = migrate.Text(text); frontend.IsSQL(text) { // today's compiler can reject the queries of a stored script
-		name = strings.Clone(sqlfile.Settings(string(text)).DeadLetters.Value)
+		name = strings.Clone(sqlfile.Settings(string(text), nil).DeadLetters.Value)
 	} else if f, _ := frontend.Parse(text, nil); f != nil {
 		name = strings.Clone(f.DeadLetters.Value)
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -49,7 +50,7 @@ func (s *Service) PlanFile(ctx context.Context, namespace, text string) (of stri
 }
 
 func (s *Service) planText(ctx context.Context, namespace, text string) (*plan, error) {
-	d, err := s.resolve(ctx, namespace, text, "", false)
+	d, err := s.resolve(ctx, namespace, text, "", replanning{})
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +69,7 @@ func (s *Service) diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*wei
 		return nil, err
 	}
 	options := planOptions{canary: int(r.GetCanary())}
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), r.GetReplan())
+	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), replanning{replan: r.GetReplan()})
 	if id := r.GetFromSavepoint(); id != "" && err == nil {
 		options.canary = 0
 		d, err = s.fromSavepoint(ctx, d, id, catalog.PositionsKeep)
@@ -127,7 +128,10 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 	if err != nil {
 		return nil, err
 	}
-	d.cascade = r.GetCascade()
+	if d.cascade = r.GetCascade(); d.backfill != nil && len(d.backfill.staleReaders) > 0 && !d.cascade {
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot backfill pipeline %s: %s would keep the results of the old records", d.name(), enumerate(d.backfill.staleReaders)),
+			"add --cascade (in SQL, CASCADE before AS), and afterward apply the file of each reader with --backfill")
+	}
 	command := &catalog.ApplyPipeline{From: d.start}
 	if r.GetStopped() {
 		command.Desired = catalog.DesiredStopped

@@ -14,13 +14,13 @@ func (s *Service) letterEntry(p *plan) catalog.Command {
 	if p.DeadLetters == "" {
 		return nil
 	}
-	return s.Options.Topics.SystemEntry(p.namespace, p.DeadLetters, topics.SystemDeadLetters, *s.Options.Letters)
+	return s.Options.Topics.SystemEntry(p.namespace, p.DeadLetters, topics.SystemDeadLetters, s.Options.Letters)
 }
 
 // makeTopics creates the topics that a plan requires and that are not created elsewhere.
 func (s *Service) makeTopics(ctx context.Context, p *plan, letters bool) error {
 	if p.DeadLetters != "" && letters {
-		if _, err := s.Options.Topics.CreateSystem(ctx, p.namespace, p.DeadLetters, topics.SystemDeadLetters, *s.Options.Letters); err != nil {
+		if _, err := s.Options.Topics.CreateSystem(ctx, p.namespace, p.DeadLetters, topics.SystemDeadLetters, s.Options.Letters); err != nil {
 			return fmt.Errorf("cannot create the dead-letter topic: %w", err)
 		}
 	}

@@ -82,6 +82,12 @@ func compareWith(p *plan, failed failures) (_ *comparison, err error) {
 		_, stored, _ := final.Operator(o.ID)
 		stored.Incomplete = o.incomplete
 	}
+	if len(p.incomplete) > 0 && p.Graph.SQL {
+		for _, r := range resultsOf(p.Graph) {
+			_, stored, _ := final.Operator(r.ID)
+			stored.Incomplete = slices.Contains(p.incomplete, r.name)
+		}
+	}
 	c.final, err = encodeGraph(final)
 	return c, about("plan pipeline "+p.name(), err)
 }

@@ -35,6 +35,8 @@ type rebuild struct {
 	renewed  map[string]*catalog.Topic // topics whose contents are replaced, by key
 	unsealed []string                  // IDs of sources; see unsealSources
 	warnings warnings
+	// staleReaders describes the pipelines that keep what they have computed from the old records of a renewed topic.
+	staleReaders []string
 	// keepsStaleRows is set if a keyed or changelog sink can keep rows that its query does not produce.
 	keepsStaleRows bool
 }
@@ -215,6 +217,9 @@ func (s *Service) prepareSource(ctx context.Context, b *rebuild, o *jobgraph.Ope
 	b.lost[c.Location()] = "the history of source " + name + " is incomplete"
 	for _, r := range b.outcomes {
 		if slices.Contains(r.input.Sources, o.ID) {
+			if r.maintained {
+				b.incomplete = append(b.incomplete, r.name)
+			}
 			b.warnings.add("", "%s is rebuilt from incomplete input: %v", r.name, gone)
 		}
 	}

@@ -195,6 +195,7 @@ func (s *Service) renewTopic(ctx context.Context, b *rebuild, o outcome) (reader
 	}
 	for _, reader := range users.Readers {
 		if b.renewed[key] == nil && !o.maintained {
+			b.staleReaders = append(b.staleReaders, fmt.Sprintf("pipeline %s (topic %s)", reader, name))
 			b.warnings.add("to recompute that pipeline's results, apply its file with --backfill", "pipeline %s reads topic %s and keeps the results that it computed from the old records", reader, name)
 		}
 	}

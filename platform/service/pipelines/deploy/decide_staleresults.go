@@ -15,6 +15,7 @@ import (
 // checkResults rejects a plan with stale results, or returns a warning for each if the user has accepted them.
 func (c *comparison) checkResults(accepted bool, choice backfillChoice) (found warnings, err error) {
 	var reasons []string
+	partial := false // an append-only sink would receive partial results, which no backfill corrects
 	for _, o := range c.outcomes {
 		if accepted {
 			found = append(found, c.skippedDeleteWarnings(o)...)
@@ -29,12 +30,25 @@ func (c *comparison) checkResults(accepted bool, choice backfillChoice) (found w
 		case accepted && o.startsEmpty && o.fate != added:
 			reasons = append(reasons, o.name+" is computed from state that starts empty, so it omits any input that its sources cannot replay")
 		case o.startsEmpty && o.appendOnly() && slices.ContainsFunc(o.input.Sources, c.hasRead):
-			found.add("", "%s is computed from state that starts empty, so its first windows, aggregates and joins omit the input that the pipeline has already read", o.name)
+			reason := o.name + " is computed from state that starts empty, so its first windows, aggregates and joins omit the input that the pipeline has already read"
+			if c.File.NoBackfill {
+				found.add("", "%s", reason)
+			} else {
+				reasons, partial = append(reasons, reason), true
+			}
 		}
 	}
+	if !accepted && c.replacesAllResults() {
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot apply pipeline %s: it already exists, and the file keeps none of its sinks and views", c.name()),
+			"choose another pipeline name, or add --allow-dropped-state to replace the pipeline")
+	}
 	if len(reasons) > 0 && !accepted {
+		hint := c.rebuildHint(choice)
+		if partial {
+			hint = newPipeline
+		}
 		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot apply pipeline %s: results would be stale or incomplete: %s", c.name(), strings.Join(reasons, "; ")),
-			"%s, or add --allow-dropped-state to apply the change to new input only", c.rebuildHint(choice))
+			"%s, or add --allow-dropped-state to apply the change to new input only", hint)
 	}
 	for _, reason := range reasons {
 		found.add("", "%s", reason)
@@ -56,14 +70,23 @@ func (p *plan) skippedDeleteWarnings(o outcome) (found warnings) {
 	return found
 }
 
-const emptyDestinationHint = "empty the destination and apply the file with --backfill and --allow-dropped-state"
+// replacesAllResults reports whether a new text has nothing in common with the results of the pipeline, as when two files
+// have the same name.
+func (c *comparison) replacesAllResults() bool {
+	before := resultsOf(c.oldGraph)
+	return c.retained == nil && c.savepoint == nil && len(before) > 0 && !slices.ContainsFunc(c.outcomes, func(o outcome) bool {
+		return o.previous != nil || slices.ContainsFunc(before, func(r *result) bool { return r.name == o.name })
+	})
+}
+
+const (
+	emptyDestinationHint = "empty the destination and apply the file with --backfill and --allow-dropped-state"
+	newPipeline          = "run the query as a new pipeline that writes to an empty destination"
+)
 
 // rebuildHint describes how to recompute the results from the whole input.
 func (c *comparison) rebuildHint(choice backfillChoice) string {
-	const (
-		newPipeline  = "run the query as a new pipeline that writes to an empty destination"
-		backfillHint = "apply the file with --backfill to rebuild the results from the sources"
-	)
+	const backfillHint = "apply the file with --backfill to rebuild the results from the sources"
 	if c.savepoint != nil {
 		return newPipeline
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -142,6 +144,7 @@ func isSettled(state *catalog.State, p *catalog.Pipeline, uses pipelines.Uses) b
 
 // migrate gives a pipeline a revision in today's format. If backfills is not set, that must be possible in place.
 func (s *Service) migrate(ctx context.Context, p *catalog.Pipeline, backfills bool) error {
+	s.keepDeadLetters(ctx, p)
 	d, err := s.resolveRevision(ctx, p, &p.Current)
 	switch {
 	case d != nil && migrate.Faults(d.same) != nil && migrate.Faults(d.oldGraph) == nil:
@@ -171,6 +174,18 @@ func (s *Service) migrate(ctx context.Context, p *catalog.Pipeline, backfills bo
 		s.Options.Log.Info("migrated a pipeline of an earlier release", "pipeline", catalog.Key(p.Namespace, p.Name), "route", d.migration.Route)
 	}
 	return err
+}
+
+// keepDeadLetters removes the earlier default limits from the dead-letter topic of a pipeline.
+func (s *Service) keepDeadLetters(ctx context.Context, p *catalog.Pipeline) {
+	uses, err := s.UsesOf(ctx, p)
+	namespace, name, _ := strings.Cut(uses.DeadLetters, "/")
+	if t, ok := s.Catalog().Topic(namespace, name); ok && t.System == topics.SystemDeadLetters && migrate.DiscardsDeadLetters(t.Retention) {
+		_, err = s.Options.Topics.Update(ctx, &weirv1.UpdateTopicRequest{Namespace: namespace, Name: name, MaxAgeMs: new(uint64), MaxBytes: new(uint64)})
+	}
+	if err != nil {
+		s.Options.Log.Warn("cannot remove the limits of a dead-letter topic", "topic", uses.DeadLetters, "error", err)
+	}
 }
 
 // commitFaults stores the graph with the wrong results that only its script has revealed, so that it no longer runs.
@@ -226,4 +241,15 @@ func (s *Service) migrateFirst(ctx context.Context, d *definition) error {
 func isMigrationOf(state *catalog.State, now, old *catalog.Pipeline) bool {
 	r, ok := state.PastRevision(now.UID, now.Current.Number)
 	return ok && r.By == migrationAuthor && now.Current.Number == old.Current.Number+1
+}
+
+// BeforeMigration returns the latest revision of a pipeline that no migration has created.
+func BeforeMigration(state *catalog.State, p *catalog.Pipeline) *catalog.Revision {
+	for n := p.Current.Number; ; n-- {
+		if r, ok := state.PastRevision(p.UID, n); !ok {
+			return &p.Current
+		} else if r.By != migrationAuthor {
+			return &r.Revision
+		}
+	}
 }

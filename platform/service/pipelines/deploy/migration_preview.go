@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -23,12 +24,22 @@ func (p Preview) Before() *jobgraph.Graph { return p.Graph }
 // Positioned implements planner.LogSharing.
 func (p Preview) Positioned() *jobgraph.Graph { return p.Graph }
 
-// Choose returns the route. Its arguments are the fields of a migrate.Pipeline.
-func (p Preview) Choose(text []byte, compiled *pipelinespec.Pipeline) (migrate.Choice, error) {
-	return migrate.Choose(migrate.Pipeline{Graph: p.Graph, Text: text, Compiled: compiled, ModuleName: p.ModuleName, Continues: func(f *pipelinespec.Pipeline) error {
-		_, err := p.Place(f, nil)
-		return err
-	}})
+// Compiler is frontend.ParseMetered, or a replacement for it.
+type Compiler func(meter *budget.Meter, text []byte, defaults map[string]string) (*pipelinespec.Pipeline, []pipelinespec.Problem, error)
+
+// Choose returns the route of a text that migrate.Text has returned.
+func (p Preview) Choose(text []byte, compile Compiler) (migrate.Choice, error) {
+	return migrate.Choose(migrate.Pipeline{
+		Graph: p.Graph, Text: text, ModuleName: p.ModuleName,
+		Compile: func(defaults map[string]string) (*pipelinespec.Pipeline, error) {
+			compiled, _, err := compile(nil, text, defaults)
+			return compiled, err
+		},
+		Continues: func(f *pipelinespec.Pipeline) error {
+			_, err := p.Place(f, nil)
+			return err
+		},
+	})
 }
 
 // Place returns the job graph of a plan, or a *migrate.ChangeError unless it keeps all state and results.

@@ -21,6 +21,7 @@ type planOptions struct {
 	ownSlots    int           // the slots that the text would use without scale, or 0
 	discarded   []string      // operators of the baseline whose state is not to be reused
 	canary      int           // the share of catalog.AllKeys that runs the new code; 0 means all
+	incomplete  []string      // the names of the results that a backfill computes from a part of their input
 	acceptsLoss bool          // the user accepts lost state and stale results
 }
 
@@ -107,8 +108,9 @@ func (s *Service) checkSubmission(ctx context.Context, p *plan) error {
 	}
 	retention := s.RetentionWarnings(state, pipelines.GraphUses(p.Graph).Reads, p.File.Checkpoint.Interval)
 	results := resultsOf(p.Graph)
-	p.Warnings = slices.Concat(p.Warnings, p.tolerated, retention, sharedKeyWarnings(results), topicLoopWarnings(results))
-	return nil
+	shared, err := p.checkSharedKeys(results)
+	p.Warnings = slices.Concat(p.Warnings, p.tolerated, retention, shared, topicLoopWarnings(results))
+	return err
 }
 
 // adapt carries over from the baseline's graph what the text does not determine.

@@ -1,10 +1,13 @@
 package deploy
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/service/pipelines"
 )
 
 // topicLoopWarnings warns if the topic pattern of a Kafka source matches a topic to which its rows are written.
@@ -27,14 +30,23 @@ func topicLoopWarnings(results []*result) (found warnings) {
 	return found
 }
 
-// sharedKeyWarnings warns about keyed sinks with one destination, because their changes of a key are not ordered.
-func sharedKeyWarnings(results []*result) (found warnings) {
+// sharedKeys returns the pairs of keyed sinks with one destination, whose changes of a key are not ordered.
+func sharedKeys(results []*result) (found warnings) {
 	keyed := slices.DeleteFunc(slices.Clone(results), func(r *result) bool { return !r.maintained || r.key == "" })
 	for i, r := range keyed {
 		if j := slices.IndexFunc(keyed[:i], r.sharesDestination); j >= 0 {
-			found.add("insert both queries into one declared table, without OPTIONS hints, unless their keys never overlap",
-				"%s and %s write to the same destination independently; if a key moves from one query to the other, its row can be lost", keyed[j].name, r.name)
+			found.add("insert both queries into one declared table, without OPTIONS hints; if their keys never overlap, set '"+pipelinespec.InexactOption+"' to 'true'",
+				"%s and %s write to the same destination independently, so a row can be lost if its key moves from one query to the other", keyed[j].name, r.name)
 		}
 	}
 	return found
+}
+
+// checkSharedKeys rejects such sinks, unless the user accepts them or the pipeline already has them.
+func (p *plan) checkSharedKeys(results []*result) (warnings, error) {
+	found := sharedKeys(results)
+	if before := cmp.Or(p.oldGraph, p.replaced); len(found) > 0 && !p.File.Inexact && (before == nil || len(found) > len(sharedKeys(resultsOf(before)))) {
+		return nil, &pipelines.ProblemsError{Pipeline: p.name(), Problems: found}
+	}
+	return found, nil
 }

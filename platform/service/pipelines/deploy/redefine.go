@@ -38,7 +38,7 @@ func (s *Service) Redefine(ctx context.Context, r *weirv1.ApplyPipelineRequest) 
 	if err := s.PushInlineFunctions(ctx, namespace, []byte(script)); err != nil {
 		return nil, err
 	}
-	d, err := s.resolve(ctx, namespace, script, "", false)
+	d, err := s.resolve(ctx, namespace, script, "", replanning{})
 	if err != nil {
 		return nil, err
 	}

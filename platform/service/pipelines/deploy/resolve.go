@@ -93,12 +93,12 @@ func (d definition) asItRan() *definition {
 
 // resolve returns the definition of a submitted text, which continues the pipeline with the same name. It reports errors
 // in the text as a *ProblemsError.
-func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string, replan bool) (*definition, error) {
+func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string, flags replanning) (*definition, error) {
 	in, err := s.complete(ctx, namespace, savepoint, []byte(text))
 	if err != nil {
 		return nil, err
 	}
-	in.replan = replan
+	in.replanning = flags
 	d, err := s.define(ctx, in)
 	if err != nil {
 		return nil, err
@@ -108,7 +108,7 @@ func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string
 
 // resolveRequest is like resolve, but also applies the flags of a request.
 func (s *Service) resolveRequest(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*definition, error) {
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), r.GetReplan() || r.GetBackfill())
+	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), replanning{replan: r.GetReplan() || r.GetBackfill(), backfill: r.GetBackfill()})
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}
@@ -204,7 +204,7 @@ func (s *Service) resolveRevision(ctx context.Context, old *catalog.Pipeline, re
 	if d.compiled = d.migration.Plan; d.compiled != nil {
 		return d, nil
 	}
-	if d.compiled, err = s.compile(ctx, d.namespace, d.text); err == nil {
+	if d.compiled, err = s.compile(ctx, d.namespace, d.text, d.same.Defaults); err == nil {
 		d.recompiled, d.compiled.Namespace.Value = true, d.namespace
 	}
 	return d, err

@@ -38,10 +38,10 @@ func (s *Service) metered(ctx context.Context, namespace string, step func(*budg
 
 // compile is the only call of the SQL compiler and the pipeline file parser. With a *ProblemsError, it can also return a
 // partial result.
-func (s *Service) compile(ctx context.Context, namespace string, text []byte) (file *pipelinespec.Pipeline, err error) {
+func (s *Service) compile(ctx context.Context, namespace string, text []byte, defaults map[string]string) (file *pipelinespec.Pipeline, err error) {
 	var problems []pipelinespec.Problem
 	err = s.metered(ctx, namespace, func(meter *budget.Meter) (err error) {
-		file, problems, err = frontend.ParseMetered(meter, text)
+		file, problems, err = frontend.ParseMetered(meter, text, defaults)
 		return err
 	})
 	if err == nil && len(problems) > 0 {
@@ -54,7 +54,7 @@ func (s *Service) compile(ctx context.Context, namespace string, text []byte) (f
 // that pipeline's plan and tolerates the problems.
 func (s *Service) compileSubmission(ctx context.Context, in submission) (_ *pipelinespec.Pipeline, tolerated []pipelinespec.Problem, err error) {
 	namespace := topics.Namespace(in.namespace)
-	file, err := s.compile(ctx, namespace, in.text)
+	file, err := s.compile(ctx, namespace, in.text, nil)
 	bad, rejected := errors.AsType[*pipelines.ProblemsError](err)
 	if !rejected || in.replan {
 		return file, nil, err
@@ -80,6 +80,7 @@ func (s *Service) compileSubmission(ctx context.Context, in submission) (_ *pipe
 }
 
 // continuing returns the definition with the plan of a revision that has the same text, unless the user asks for a new one.
+// A new plan keeps the defaults of the revision, except in a backfill.
 func (s *Service) continuing(ctx context.Context, d definition, g *jobgraph.Graph, rev *catalog.Revision) (_ *definition, err error) {
 	var kept *pipelinespec.Pipeline
 	if !d.submission.replan {
@@ -88,5 +89,11 @@ func (s *Service) continuing(ctx context.Context, d definition, g *jobgraph.Grap
 		}
 	}
 	d.compiled, d.recompiled = cmp.Or(kept, d.submitted), kept == nil
+	if kept == nil && len(g.Defaults) > 0 && !d.submission.backfill {
+		if d.compiled, err = s.compile(ctx, d.namespace, d.text, g.Defaults); err != nil {
+			return nil, err
+		}
+		d.compiled.Namespace.Value = d.namespace
+	}
 	return &d, nil
 }

@@ -46,13 +46,16 @@ func (s *Service) planOf(ctx context.Context, namespace string, text []byte, g *
 			return migrate.Choice{Plan: stored}, nil
 		}
 	}
-	compiled, err := s.compile(ctx, namespace, text)
-	if err != nil && !errors.As(err, new(*pipelines.ProblemsError)) { // a partial result counts if it continues the graph
-		return migrate.Choice{}, err
-	}
 	ran := &definition{baseline: baseline{oldGraph: g}, namespace: namespace, text: text, spec: rev.Spec, same: g, retained: rev}
 	return migrate.Choose(migrate.Pipeline{
-		Graph: g, Text: text, Compiled: compiled,
+		Graph: g, Text: text,
+		Compile: func(defaults map[string]string) (*pipelinespec.Pipeline, error) {
+			compiled, err := s.compile(ctx, namespace, text, defaults)
+			if errors.As(err, new(*pipelines.ProblemsError)) { // a partial result counts if it continues the graph
+				return compiled, nil
+			}
+			return compiled, err
+		},
 		ModuleName: func(digest string) string {
 			d, _ := pipelines.ParseDigest(digest) // the planner reports an unknown module
 			return pipelines.ModuleName(s.Catalog(), namespace, d)

@@ -26,7 +26,13 @@ type submission struct {
 	// typed and withTables are the text before and after the definitions of persistent tables were appended.
 	typed, withTables []byte
 
-	replan bool // compile the text even if the pipeline already runs it
+	replanning
+}
+
+// replanning contains the flags of a request that determine how its text is compiled.
+type replanning struct {
+	replan   bool // compile the text even if the pipeline already runs it
+	backfill bool // no state is reused
 }
 
 // complete makes a SQL script self-contained, so that a revision does not change with the catalog or with external

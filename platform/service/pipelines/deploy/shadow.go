@@ -34,7 +34,7 @@ func (s *Service) PlanShadow(ctx context.Context, r *weirv1.StartShadowRunReques
 	if err := s.PushInlineFunctions(ctx, r.GetNamespace(), []byte(r.GetFile())); err != nil {
 		return nil, err
 	}
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), "", false)
+	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), "", replanning{})
 	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok && bad.Pipeline != "" && bad.Pipeline != r.GetPipeline() {
 		return nil, otherPipeline(bad.Pipeline, r.GetPipeline())
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-func TestKeyedSinksWithOneDestinationCauseAWarning(t *testing.T) {
+func TestKeyedSinksWithOneDestinationAreFound(t *testing.T) {
 	table := func(name, topic string) string {
 		return "CREATE TABLE " + name + " (id INT, n INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'format' = 'json', 'topic' = '" + topic + "');"
 	}
@@ -12,8 +12,8 @@ func TestKeyedSinksWithOneDestinationCauseAWarning(t *testing.T) {
 		"INSERT INTO a SELECT * FROM u WHERE n > 2;"
 	for target, want := range map[string]int{"same": 1, "other": 0, "a": 0} {
 		p := revise(t, nil, script+"INSERT INTO "+target+" SELECT * FROM u WHERE n <= 2;")
-		if got := sharedKeyWarnings(resultsOf(p.Graph)); len(got) != want {
-			t.Errorf("second INSERT into %s: got the warnings %v, want %d", target, got, want)
+		if got := sharedKeys(resultsOf(p.Graph)); len(got) != want {
+			t.Errorf("second INSERT into %s: got %v, want %d", target, got, want)
 		}
 	}
 }

@@ -2,6 +2,10 @@ package deploy
 
 import (
 	"context"
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/lineage"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -31,4 +35,36 @@ func (s *Service) SharesDestination(ctx context.Context, p *catalog.Pipeline, o 
 		}
 	}
 	return false, nil
+}
+
+// SameInsert returns a pipeline of a namespace that writes from a source of a script to one of its destinations, or an empty string.
+func (s *Service) SameInsert(ctx context.Context, namespace, text string) (string, error) {
+	p, err := s.planText(ctx, namespace, text)
+	if err != nil {
+		return "", err
+	}
+	planned := resultsOf(p.Graph)
+	for other := range s.Catalog().Pipelines(p.namespace) {
+		g, err := s.StoredGraph(ctx, other.Current.Graph)
+		if err != nil {
+			return "", err
+		}
+		for _, r := range resultsOf(g) {
+			if slices.ContainsFunc(planned, func(own *result) bool { return own.sharesDestination(r) && own.sharesSource(r) }) {
+				return other.Name, nil
+			}
+		}
+	}
+	return "", nil
+}
+
+// sharesSource reports whether two results read the same stored data.
+func (r *result) sharesSource(other *result) bool {
+	return slices.ContainsFunc(r.upstream, func(a *jobgraph.Operator) bool {
+		from := lineage.ConnectorOf(a)
+		return a.Kind == source.Kind && from.Kind != connectors.Values && slices.ContainsFunc(other.upstream, func(b *jobgraph.Operator) bool {
+			to := lineage.ConnectorOf(b)
+			return b.Kind == source.Kind && from.Address() == to.Address() && from.Location() == to.Location()
+		})
+	})
 }

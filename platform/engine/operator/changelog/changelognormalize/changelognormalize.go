@@ -25,6 +25,8 @@ const Kind = "newest"
 type Config struct {
 	// ForwardUnchanged is set if an identical row is emitted as an update, so that it renews state with a TTL downstream.
 	ForwardUnchanged bool `json:"forward_unchanged,omitempty" lineage:"tuning"`
+	// Log is set if the input consists of the records of a log with several partitions.
+	Log *Log `json:"log,omitempty" lineage:"tuning"`
 }
 
 // held is the state that stores the latest row of a key.
@@ -33,8 +35,11 @@ const held state.ID = 0
 // overflow is the state that stores the rest of a large row.
 const overflow state.ID = 2
 
-// ImplicitStates follow the planned state. They are usually empty, so job graphs omit them.
-var ImplicitStates = []state.Descriptor{{Name: MarkState, Form: state.Single}, {Name: largerow.State, Form: state.Entries}}
+// ImplicitStates follow the planned state. They contain no rows of their own, so job graphs omit them.
+var ImplicitStates = []state.Descriptor{
+	{Name: MarkState, Form: state.Single}, {Name: largerow.State, Form: state.Entries}, {Name: "position", Form: state.Single},
+	{Name: "deleted-position", Form: state.Single, TTLMs: deletedTTL.Milliseconds(), TTLOn: state.TTLOnWrite},
+}
 
 // Plan checks the input and infers the output, which has the same columns.
 func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
@@ -70,10 +75,15 @@ type Operator struct {
 
 	toastable []int // columns
 	marks     marks
+	deps      Deps
+	order     *order
 }
 
 // New returns the operator.
 func New() *Operator { return &Operator{} }
+
+// With returns an operator that can look up topics.
+func With(d Deps) *Operator { return &Operator{deps: d} }
 
 // Open binds the operator to its input.
 func (o *Operator) Open(ctx *operator.Context) error {
@@ -86,6 +96,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if o.marks, err = restoreMarks(ctx.Restored); err != nil {
+		return err
+	}
+	if err := o.openOrder(); err != nil {
 		return err
 	}
 	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
@@ -110,7 +123,13 @@ func (o *Operator) process(b *batch.Batch) error {
 	}
 	defer b.Release()
 	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
+	log := o.order.logOf(b)
 	for i, slot := range o.slots {
+		if isLatest, err := o.order.advance(slot, b, b.Row(i), log); err != nil {
+			return err
+		} else if !isLatest {
+			continue
+		}
 		if o.marks != nil {
 			o.marks.set(o.ctx.State, slot)
 		}
@@ -154,6 +173,9 @@ func (o *Operator) upsert(b *batch.Batch, row int, slot state.Slot) error {
 		}
 	}
 	if limit := largerow.MaxBytes(o.ctx.NarrowKeys); len(o.row) > limit {
+		if err := o.remove(slot, b.Time(row)); err != nil { // the previous row is outdated
+			return err
+		}
 		return o.ctx.Refuse(fmt.Sprintf("the row is %d bytes long, but the limit for a table with a primary key is %d: select fewer columns", len(o.row), limit), b, row)
 	}
 	kind := batch.Insert

@@ -45,6 +45,8 @@ type Call struct {
 	Quick bool `json:"quick,omitempty" lineage:"tuning"`
 	// Precise gives a sum a wider accumulator, which avoids intermediate overflow.
 	Precise bool `json:"precise,omitempty"`
+	// Overflow applies to the result of a sum.
+	Overflow Overflow `json:"overflow,omitempty" lineage:"tuning"`
 	// Strict makes Set.Check reject a row that would overflow a sum, or that retracts an unknown value from MIN or MAX.
 	Strict bool `json:"strict,omitempty"`
 	// Added is set if the call was appended without a backfill. Stored accumulators can then end before its part.
@@ -121,6 +123,7 @@ type Set struct {
 	texts    []textLimit
 	strict   []int   // the calls that Check asks
 	counts   []int64 // of AddRunning
+	sums     []int   // the offsets of the accumulators of sumInts
 	merging  merging // a local variable would be allocated for each call
 	width    int
 	usesMaps bool
@@ -205,6 +208,9 @@ func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 			out.offset, out.implied = 0, true
 		} else {
 			s.width += f.width()
+		}
+		if _, isSum := f.(sumInts); isSum {
+			s.sums = append(s.sums, out.offset)
 		}
 		if _, adds := f.(additive); !adds || out.once {
 			s.apart = true
@@ -294,10 +300,15 @@ func (s *Set) RowsAlone() bool { return !s.explicit }
 func Bump(acc []byte) { bump(acc, 1) }
 
 // AddWords adds one accumulator to another, or subtracts it if the sign is -1.
-func AddWords(into, from []byte, sign int64) {
+func (s *Set) AddWords(into, from []byte, sign int64) {
 	from = from[:len(into)]
-	for at := 0; at+8 <= len(into); at += 8 {
-		store(into[at:], load(into[at:])+sign*load(from[at:]))
+	for at, sums := 0, s.sums; at+8 <= len(into); at += 8 {
+		if len(sums) > 0 && sums[0] == at {
+			addSumOf(into[at:], from[at:], sign)
+			at, sums = at+valuesBytes, sums[1:]
+		} else {
+			store(into[at:], load(into[at:])+sign*load(from[at:]))
+		}
 	}
 }
 
@@ -428,7 +439,7 @@ func (c *call) filtered(r *Rows) *Rows {
 // Merge merges another group into a group. The caller must then clear the other group's maps.
 func (s *Set) Merge(into, from []byte, groupMaps GroupMaps, group uint32, other *StateMaps, fromGroup uint32) error {
 	if s.Additive() {
-		AddWords(into, from[:len(into)], 1)
+		s.AddWords(into, from[:len(into)], 1)
 		return nil
 	}
 	if len(s.once) > 0 {

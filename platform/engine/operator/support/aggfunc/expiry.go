@@ -29,7 +29,7 @@ type trimmer struct {
 func (t *trimmer) trim(r *Rows, offset, width, column int) *Rows {
 	t.counts, t.from, t.reset = t.counts[:0], t.from[:0], t.reset[:0]
 	for _, acc := range r.Accs {
-		t.counts, t.from = append(t.counts, max(load(acc[offset:]), 0)), append(t.from, 0)
+		t.counts, t.from = append(t.counts, max(countOf(acc[offset:]), 0)), append(t.from, 0)
 	}
 	for i, g := range r.Groups {
 		if column >= 0 && r.Columns[column].Null(int(r.Rows[i])) {
@@ -40,7 +40,7 @@ func (t *trimmer) trim(r *Rows, offset, width, column int) *Rows {
 		}
 	}
 	for g, acc := range r.Accs {
-		if t.from[g] > 0 || load(acc[offset:]) < 0 {
+		if t.from[g] > 0 || countOf(acc[offset:]) < 0 {
 			clear(acc[offset : offset+width])
 			t.reset = append(t.reset, uint32(g))
 		}

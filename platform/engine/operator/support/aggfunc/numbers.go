@@ -46,9 +46,9 @@ func functionOf(c *Call, id byte, at int, in *schema.Schema, changes bool) (func
 		case t.Kind == schema.Int64 && mean && c.Precise:
 			return meanOfBigInts{at}, nil
 		case t.Kind.Integer():
-			return sumInts{at, mean}, nil
+			return sumInts{at, mean, c.Overflow}, nil
 		case t.Kind == schema.Decimal:
-			return sumDecimals{at, t.Scale, c.Type, mean, c.Precise}, nil
+			return sumDecimals{at, t.Scale, c.Type, mean, c.Precise, c.Overflow}, nil
 		case changes:
 			return sumExactly{at, mean}, nil
 		}
@@ -114,58 +114,6 @@ func (countValues) write(acc []byte, s GroupMaps, g uint32, out *frame.ColumnBui
 
 // A sum is stored after the number of its values. Without values, the sum is NULL.
 const valuesBytes = 8
-
-// sumInts wraps around on overflow, as addition does. The sum is then truncated to the result type.
-type sumInts struct {
-	column int
-	mean   bool
-}
-
-func (sumInts) width() int { return valuesBytes + 8 }
-
-func (s sumInts) add(r *Rows) error {
-	col := &r.Columns[s.column]
-	if r.Signs == nil && col.Validity == nil && col.Type.Kind == schema.Int64 {
-		values := col.Int64s()
-		for i, g := range r.Groups {
-			acc := r.Accs[g][:16]
-			store(acc, load(acc)+1)
-			store(acc[8:], load(acc[8:])+values[r.Rows[i]])
-		}
-		return nil
-	}
-	for i, g := range r.Groups {
-		if row := int(r.Rows[i]); !col.Null(row) {
-			acc, sign := r.Accs[g], r.sign(i)
-			bump(acc, sign)
-			bump(acc[valuesBytes:], sign*col.IntAt(row))
-		}
-	}
-	return nil
-}
-
-func (s sumInts) merge(m *merging) error {
-	bump(m.into, load(m.from))
-	bump(m.into[valuesBytes:], load(m.from[valuesBytes:]))
-	return nil
-}
-
-func (s sumInts) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnBuilder) error {
-	n, sum := load(acc), load(acc[valuesBytes:])
-	if n <= 0 {
-		out.AppendNull()
-		return nil
-	}
-	if s.mean && out.Type().Kind == schema.Float64 {
-		out.AppendFloat64(float64(sum) / float64(n))
-		return nil
-	}
-	if s.mean {
-		sum /= n
-	}
-	sqlvalue.AppendWrapped(out, sum)
-	return nil
-}
 
 // sumFloats uses ordinary floating-point addition.
 type sumFloats struct {

@@ -64,10 +64,11 @@ func (c *call) addRunning(r *Rows, counts []int64, out *frame.ColumnBuilder) err
 			values := col.Int64s()
 			for i, g := range r.Groups {
 				acc := r.Accs[g][c.offset:][:16]
-				total := load(acc[8:]) + values[r.Rows[i]]
-				store(acc, load(acc)+1)
-				store(acc[8:], total)
-				out.AppendInt64(total)
+				if addToSum(acc, 1, values[r.Rows[i]], 1); load(acc)>>countBits == 0 {
+					out.AppendInt64(load(acc[8:]))
+				} else if err := sum.write(acc, nil, g, out); err != nil {
+					return err
+				}
 			}
 			return nil
 		}

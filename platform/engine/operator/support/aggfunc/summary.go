@@ -35,11 +35,6 @@ type summarizer interface {
 	addSummary(acc []byte, count int64, s *summary)
 }
 
-func (sumInts) addSummary(acc []byte, count int64, s *summary) {
-	bump(acc, count)
-	bump(acc[valuesBytes:], int64(s.sum.Lo))
-}
-
 func (meanOfBigInts) addSummary(acc []byte, count int64, s *summary) {
 	bump(acc, count)
 	sum, _ := loadWide(acc[valuesBytes:]).Add(s.sum)

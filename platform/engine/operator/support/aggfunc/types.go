@@ -52,7 +52,7 @@ func text(t sqltype.Type) (sqltype.Type, bool) {
 // Functions contains all aggregate functions by name. Do not modify it.
 var Functions = map[string]Function{
 	"COUNT":        {"COUNT", "The number of rows, or the number of non-NULL values of the argument.", count},
-	"SUM":          {"SUM", "The sum. Integer sums wrap around on overflow.", sumOf},
+	"SUM":          {"SUM", "The sum. The sum of integers is a BIGINT.", sumOf},
 	"AVG":          {"AVG", "The arithmetic mean, returned in the same type as the argument. The mean of integers is truncated.", meanOf},
 	"MIN":          {"MIN", "The minimum value.", ordered},
 	"MAX":          {"MAX", "The maximum value.", ordered},

@@ -27,6 +27,7 @@ type sumDecimals struct {
 	column, scale int
 	to            sqltype.Type
 	mean, precise bool
+	overflow      Overflow
 }
 
 const carryOffset = valuesBytes + 16
@@ -77,6 +78,8 @@ func (s sumDecimals) merge(m *merging) error {
 func (s sumDecimals) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnBuilder) error {
 	if v, ok := s.result(acc); ok && v.Fits(sqltype.MaxPrecision) {
 		out.AppendDecimal(v.Hi, v.Lo)
+	} else if s.overflow == FailOnOverflow && load(acc) > 0 {
+		return overflowError(out.Type())
 	} else {
 		out.AppendNull()
 	}

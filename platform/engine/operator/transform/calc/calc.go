@@ -30,6 +30,8 @@ type Config struct {
 	Where   *expr.Node `json:"where,omitempty"` // nil keeps all rows
 	// KindColumn, if set, names an additional last column with the row kind. The output is then append-only.
 	KindColumn string `json:"kind_column,omitempty"`
+	// Guard, if set, checks the calls that are not strict.
+	Guard Guard `json:"guard,omitempty" lineage:"tuning"`
 }
 
 // Plan validates a configuration against the input and infers the output.
@@ -101,7 +103,7 @@ func compile(c *Config, in, out *schema.Schema, callees Callees) (*compiled, err
 	k.program.Callees, k.program.Watermark = callees, k.currentWatermark
 	var err error
 	if c.Where != nil {
-		if k.where, err = k.program.Add(c.Where); err != nil {
+		if k.where, err = k.program.Add(c.Guard.apply(c.Where)); err != nil {
 			return nil, err
 		}
 	}
@@ -113,7 +115,7 @@ func compile(c *Config, in, out *schema.Schema, callees Callees) (*compiled, err
 			}
 		}
 		if passed < 0 {
-			if value, err = k.program.Add(col.Value); err != nil {
+			if value, err = k.program.Add(c.Guard.apply(col.Value)); err != nil {
 				return nil, fmt.Errorf("column %s: %w", col.Name, err)
 			}
 		}
@@ -130,6 +132,7 @@ type Operator struct {
 	ctx     *operator.Context
 	out     *schema.Schema
 	columns []frame.Column
+	lenient *compiled // the expressions without FailOnOverflow; nil if that is not set
 	// sliceRows is how many rows are evaluated at a time; 0 means whole batches.
 	sliceRows int
 
@@ -157,6 +160,12 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	if o.compiled, err = compile(&c, ctx.Inputs[0], o.out, o.Callees); err != nil {
 		return err
+	}
+	if o.lenient = nil; c.Guard == FailOnOverflow {
+		c.Guard = ""
+		if o.lenient, err = compile(&c, ctx.Inputs[0], o.out, o.Callees); err != nil {
+			return err
+		}
 	}
 	o.checkpointsWatermark = c.ReadsWatermark()
 	o.watermark, err = trigger.NewWatermark(1, ctx.Restored)
@@ -235,6 +244,9 @@ func (o *Operator) refuse(b, v *batch.Batch) error {
 	failed := o.program.Failed()
 	if len(failed) == 0 {
 		return nil
+	}
+	if err := o.checkGuard(b, failed); err != nil {
+		return err
 	}
 	reasons := make(map[int32]string, len(failed))
 	for _, f := range failed {

@@ -48,7 +48,7 @@ func (r *running) take(rows []state.Row, sign int64) {
 	for _, row := range rows {
 		acc := r.find(row)
 		had := aggfunc.Count(acc)
-		aggfunc.AddWords(acc, r.memory.Value(row)[:len(acc)], sign)
+		r.set.AddWords(acc, r.memory.Value(row)[:len(acc)], sign)
 		switch now := aggfunc.Count(acc); {
 		case now == 0:
 			r.empty++

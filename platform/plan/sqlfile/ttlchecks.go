@@ -7,28 +7,28 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// warnAboutExpiringGroups warns about an aggregation of an updating table if its state or that of a join before it can
+// checkExpiringGroups rejects an aggregation of an updating table if its state or that of a join before it can
 // expire. The table's rows do not expire, so a later update retracts a row that is no longer in that state.
-func (r *reader) warnAboutExpiringGroups(plan *query.Relation, at syntax.Node) {
+func (r *reader) checkExpiringGroups(plan *query.Relation, at syntax.Node) {
 	g, ok := plan.Op.(*query.Group)
 	if ok && g.Close == "" && !r.options.once && r.expiresUpdates(plan) {
-		r.warnOnce(at, "the aggregation of "+tableNames(g.In)+" or one of its inputs has a state TTL, but rows can be updated at any time; after the state of a row has expired, an update of that row makes the result wrong",
-			"remove the TTL, or disable it for the aggregation and each join with STATE_TTL hints of '0', unless rows never change after the TTL")
+		r.rejectInexact(at, "the aggregation of "+tableNames(g.In)+" or one of its inputs has a state TTL, but rows can be updated at any time; after the state of a row has expired, an update of that row makes the result wrong",
+			"remove the TTL, or disable it for the aggregation and each join with STATE_TTL hints of '0'")
 	}
 }
 
-// warnAboutExpiryNearTemporalFilters warns if expired state can keep a row in the result that should be retracted.
-func (r *reader) warnAboutExpiryNearTemporalFilters(plan *query.Relation, at syntax.Node) {
+// checkExpiryNearTemporalFilters rejects state whose expiry can keep a row in the result that should be retracted.
+func (r *reader) checkExpiryNearTemporalFilters(plan *query.Relation, at syntax.Node) {
 	const hint = "remove the TTL, disable it with STATE_TTL hints of '0', or filter each input table with a condition such as ts > NOW() - INTERVAL '1' DAY"
 	switch op := plan.Op.(type) {
 	case *query.TemporalFilter:
 		if r.forgetsResults(op.In) {
-			r.warnOnce(at, "the input of a temporal filter has a state TTL; after the state of a row has expired, an update no longer replaces that row, so the result can contain outdated and duplicate rows", hint)
+			r.rejectInexact(at, "the input of a temporal filter has a state TTL; after the state of a row has expired, an update no longer replaces that row, so the result can contain outdated and duplicate rows", hint)
 		}
 	case *query.Join:
 		for side, ttl := range r.inputTTLs(plan) {
 			if ttl > 0 && query.HasTemporalFilter(op.Inputs()[1-side]) {
-				r.warnOnce(at, joinTitle(op)+" has a state TTL; if a row expires before the temporal filter retracts its match, the joined row stays in the result", hint)
+				r.rejectInexact(at, joinTitle(op)+" has a state TTL; if a row expires before the temporal filter retracts its match, the joined row stays in the result", hint)
 			}
 		}
 	}

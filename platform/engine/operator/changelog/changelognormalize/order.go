@@ -1,0 +1,122 @@
+package changelognormalize
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/weirstream/weir/platform/engine/operator/support/native"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// The partitions of a log are read concurrently, so the records of a key can arrive out of order if they are in several
+// partitions. Each key therefore has the position of its latest record, and an earlier record is ignored.
+//
+//	| log 4 | partition 4 | sequence 8 |
+//
+// The log identifies the topic and its incarnation. A deleted key keeps its position for deletedTTL.
+
+const (
+	positions state.ID = 3
+	deleted   state.ID = 4
+
+	positionBytes = 16
+	// deletedTTL is how far the reading of one partition can lag behind that of another.
+	deletedTTL = 7 * 24 * time.Hour
+)
+
+// Log describes the partitioned log from which the input is read.
+type Log struct {
+	// Topic is set for a Weir topic, whose partitions have a common order within each of its streams.
+	Topic string `json:"topic,omitempty"`
+	// Unordered accepts the order of arrival for partitions without a common order, instead of failing.
+	Unordered bool `json:"unordered,omitempty"`
+}
+
+// Layout is the part of a topic's definition that determines the order of its records.
+type Layout struct {
+	Incarnation uint64
+	Streams     int // partition p is in stream p % Streams
+}
+
+// Deps is what the operator requires from its process.
+type Deps struct {
+	// Topic looks up a topic. If it is nil, topics have one stream.
+	Topic func(ctx context.Context, name string) (Layout, error)
+}
+
+// order checks the positions of the records. A nil order accepts every record.
+type order struct {
+	Log
+	layout Layout // without streams unless the log is a topic
+	state  state.Backend
+}
+
+func (o *Operator) openOrder() (err error) {
+	log := o.config.Log
+	if log == nil {
+		return nil
+	}
+	o.order = &order{Log: *log, state: o.ctx.State}
+	if log.Topic == "" {
+		return nil
+	}
+	if o.deps.Topic != nil {
+		life, end := o.ctx.Life(context.Background())
+		defer end()
+		o.order.layout, err = o.deps.Topic(life, log.Topic)
+	}
+	o.order.layout.Streams = max(o.order.layout.Streams, 1)
+	return err
+}
+
+// logOf identifies the log of a batch.
+func (o *order) logOf(b *batch.Batch) uint32 {
+	if o == nil || b.Origin == nil {
+		return 0
+	}
+	return uint32(xxhash.Sum64String(b.Origin.Topic) ^ o.layout.Incarnation ^ o.layout.Incarnation>>32)
+}
+
+// advance records the position of a row, unless it reports that its key already has a later one.
+func (o *order) advance(slot state.Slot, b *batch.Batch, row int, log uint32) (isLatest bool, _ error) {
+	if o == nil || b.Origin == nil {
+		return true, nil
+	}
+	partition, sequence := b.Origin.Partition, b.Origin.Sequences[row]
+	last, live := o.state.Get(slot, positions)
+	if !live {
+		last, _ = o.state.Get(slot, deleted)
+	}
+	if len(last) == positionBytes && binary.LittleEndian.Uint32(last) == log {
+		switch other, streams := int32(binary.LittleEndian.Uint32(last[4:])), int32(o.layout.Streams); {
+		case other == partition:
+		case streams > 0 && other%streams == partition%streams:
+			if sequence < binary.LittleEndian.Uint64(last[8:]) {
+				return false, nil
+			}
+		case !o.Unordered:
+			return false, &native.RowError{Permanent: true, Text: fmt.Sprintf(
+				"one primary key has records in partitions %d and %d of %s, so their order is unknown; publish with the primary key as the record key, "+
+					"or set the option unordered_keys to apply them in the order of arrival", other, partition, b.Origin.Topic)}
+		}
+	}
+	var now [positionBytes]byte
+	binary.LittleEndian.PutUint32(now[:], log)
+	binary.LittleEndian.PutUint32(now[4:], uint32(partition))
+	binary.LittleEndian.PutUint64(now[8:], sequence)
+	if batch.TakesBack(b.Kind(row)) {
+		o.state.Clear(slot, positions)
+		copy(o.state.Mutable(slot, deleted, positionBytes), now[:])
+		return true, nil
+	}
+	if !live && last != nil {
+		o.state.Clear(slot, deleted)
+	}
+	copy(o.state.Mutable(slot, positions, positionBytes), now[:])
+	return true, nil
+}

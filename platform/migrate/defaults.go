@@ -1,0 +1,47 @@
+package migrate
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// formerDefaults returns the options whose defaults have changed in 0.5, and on which state can depend.
+func formerDefaults() map[string]string {
+	return map[string]string{pipelinespec.StrictOption: "false", pipelinespec.InexactOption: "true"}
+}
+
+// withFewestDefaults returns a plan that continues a script with today's default of each option that makes no difference to
+// its state and results.
+func withFewestDefaults(p Pipeline, plan *pipelinespec.Pipeline) (*pipelinespec.Pipeline, error) {
+	if !IsFormer(p.Graph) || !plan.SQL {
+		return plan, nil
+	}
+	for _, option := range slices.Sorted(maps.Keys(plan.Defaults)) {
+		fewer := maps.Clone(plan.Defaults)
+		delete(fewer, option)
+		compiled, err := p.Compile(fewer)
+		if err != nil {
+			return nil, err
+		}
+		if compiled == nil {
+			continue
+		}
+		compiled = withTimeLimits(compiled, p.Graph)
+		if err := p.Continues(compiled); err == nil {
+			plan = compiled
+		} else if !errors.As(err, new(*ChangeError)) {
+			return nil, err
+		}
+	}
+	return plan, nil
+}
+
+// DiscardsDeadLetters reports whether a dead-letter topic has the retention that was the default before 0.5.
+func DiscardsDeadLetters(r catalog.Retention) bool {
+	return r == catalog.Retention{MaxAgeMs: (30 * 24 * time.Hour).Milliseconds(), MaxBytes: 64 << 20}
+}
