@@ -23,6 +23,7 @@ const (
 	SinkPublished      = "sink.published"       // all visible, the catalog does not know
 	FileBeforeRename   = "file.before-rename"   // a whole file under its in-progress name
 	FileAfterRename    = "file.after-rename"    // the file has its final name
+	FileAppended       = "file.appended"        // rows are appended to a single file, its journal does not know
 	BlobAside          = "blob.aside"           // a whole object without its name
 	PartWritten        = "part.written"         // a worker's part is stored, the leader does not know
 	ManifestBuilt      = "manifest.built"       // all parts are there, the manifest is not

@@ -127,18 +127,22 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 		l.problem(n.pos, ways, "sink %s is append-only, but %s produces updates and retractions", n.name, of)
 	}
 	if s.Connector.Value == "" || len(traits.Guarantees) == 0 {
-		return // topics and directories use the file's setting; wholeFiles handles the others
+		return // topics and files use the sink's setting; see checkStandardOutput
 	}
 	n.chosen.Guarantee = traits.Guarantees[0]
-	n.deferred = traits.WaitsForCheckpoint || traits.MayWaitForCheckpoint && l.file.Checkpoint.Interval == 0
+	n.deferred = traits.WaitsForCheckpoint
 	if traits.CommitKey != "" {
 		n.commitKey = kind + " " + traits.CommitKey
 	}
 	if g := connector.Guarantee(s.Guarantee.Value); g != "" && !slices.Contains(traits.Guarantees, g) {
 		l.problem(s.Guarantee.Pos, fmt.Sprintf("set guarantee: %s", n.chosen.Guarantee), "sink %s: connector %s does not support %s", n.name, kind, g)
 	}
-	if traits.Single && s.Parallelism == 0 && l.file.Follows != (pipelinespec.Range{}) {
+	commitsAlone := traits.SingleCommitter && connector.Guarantee(s.Guarantee.Value) != connector.AtLeastOnce
+	if s.Parallelism == 0 && (commitsAlone || traits.Single && l.file.Follows != (pipelinespec.Range{})) {
 		n.parallelism = 1
+	}
+	if commitsAlone && n.parallelism > 1 {
+		l.problem(n.pos, "remove its parallelism, or select at-least-once delivery", "sink %s is exactly-once only with one task, but its parallelism is %d", n.name, n.parallelism)
 	}
 	if traits.Single && n.parallelism > 1 {
 		l.problem(n.pos, "add parallelism: 1", "sink %s supports only one task, but its parallelism is %d", n.name, n.parallelism)

@@ -424,7 +424,7 @@ func (l *logical) sink(n *node) {
 	kind, options := l.sinkOptions(s)
 	spec, err := connectors.SinkSpec(kind)
 	l.checkOptions(optionsAt{n.pos, s.Places, spec}, named(s.Connector, err), options)
-	l.wholeFiles(s)
+	l.checkStandardOutput(s)
 	from, ok := l.output(s.Input)
 	if !ok {
 		return
@@ -450,17 +450,17 @@ func writesOneFile(s *pipelinespec.Sink) bool {
 	return s.File.Value != "" && !strings.HasSuffix(s.File.Value, "/") && !strings.HasPrefix(s.File.Value, "file:/")
 }
 
-// wholeFiles refuses exactly once where output is written as it comes.
-func (l *logical) wholeFiles(s *pipelinespec.Sink) {
-	if !writesOneFile(s) || connector.Guarantee(s.Guarantee.Value) == connector.AtLeastOnce {
+// checkStandardOutput rejects exactly-once delivery to standard output.
+func (l *logical) checkStandardOutput(s *pipelinespec.Sink) {
+	if s.File.Value != "-" || connector.Guarantee(s.Guarantee.Value) == connector.AtLeastOnce {
 		return
 	}
 	pos := s.File.Pos
 	if s.Guarantee.Value != "" {
 		pos = s.Guarantee.Pos
 	}
-	l.problem(pos, fmt.Sprintf("set 'guarantee' to %s, or use a directory (a path that ends in /)", connector.AtLeastOnce),
-		"sink %s: %s requires a directory, where files appear atomically, but %s is written continuously", s.Name.Value, connector.ExactlyOnce, s.File.Value)
+	l.problem(pos, fmt.Sprintf("set 'guarantee' to %s, or write to a file", connector.AtLeastOnce),
+		"sink %s: standard output does not support %s", s.Name.Value, connector.ExactlyOnce)
 }
 
 // ModuleName is the name that a module has on the server: that of a file is its

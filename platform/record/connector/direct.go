@@ -36,6 +36,10 @@ func (DirectWriter) Recycle(Transaction) {}
 // Close does nothing.
 func (DirectWriter) Close() error { return nil }
 
+// GuaranteeReporter is a Writer whose guarantee can be weaker than the planned one, because the planner cannot see what
+// the destination allows.
+type GuaranteeReporter interface{ Guarantee() Guarantee }
+
 // WaitForCheckpoint is the boolean option of a sink whose writer is a DeferredWriter.
 const WaitForCheckpoint = "wait_for_checkpoint"
 

@@ -168,11 +168,13 @@ type SinkTraits struct {
 	Takes      []Mode
 	Guarantees []Guarantee
 	Single     bool // one task only, such as one file
+	// SingleCommitter is set if exactly-once delivery requires one task.
+	SingleCommitter bool
 	// CommitKey is equal for sinks of one connector that can share a transaction; see GroupPublisher. It can contain
 	// credentials. If it is empty, the sink commits alone.
 	CommitKey string
-	// WaitsForCheckpoint is the option WaitForCheckpoint. MayWaitForCheckpoint is set if the sink has it, but it is omitted.
-	WaitsForCheckpoint, MayWaitForCheckpoint bool
+	// WaitsForCheckpoint is the option WaitForCheckpoint.
+	WaitsForCheckpoint bool
 }
 
 // SinkPlan is the planner's choice among a sink's traits.

@@ -157,6 +157,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.writer, err = o.sink.Open(o.background, o.writerID()); err != nil {
 		return err
 	}
+	if w, ok := o.writer.(connector.GuaranteeReporter); ok {
+		o.config.Guarantee = w.Guarantee()
+	}
 	restored, states, err := readItems(ctx.Restored, ctx.Task, ctx.Parallelism, ctx.OutputStore)
 	if err == nil {
 		restored, err = o.resolveBacklog(restored)

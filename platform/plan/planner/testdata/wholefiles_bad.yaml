@@ -1,4 +1,4 @@
-# A file that is written as output comes cannot be exactly once.
+# Standard output cannot be exactly once.
 pipeline: p
 sources:
   a: {topic: flights, format: json, columns: "origin:utf8"}

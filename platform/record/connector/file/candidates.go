@@ -15,6 +15,10 @@ import (
 // because the name may be final.
 const temporarySettle = 10 * time.Minute
 
+// unfinishedLineFactor multiplies the settle time of a file that ends within a line. Its writer has either paused or omitted the last
+// line break.
+const unfinishedLineFactor = 5
+
 var temporaryExtensions = []string{".part", ".partial", ".filepart", ".crdownload", ".download", ".tmp", ".temp", ".inprogress", "._copying_"}
 
 // downloadSuffix matches the eight random hexadecimal digits that the AWS CLI appends to a file during its download.
@@ -35,6 +39,7 @@ type candidates struct {
 	// recent is the lowest name of a file that is only too new.
 	recent string
 	stamps map[string]uint64 // by name; see version
+	sizes  map[string]int64
 
 	link string // a symbolic link to a directory whose files are not listed
 
@@ -52,9 +57,9 @@ func (c *candidates) full() bool { return !c.ordered() && len(c.names) == c.limi
 
 func (c *candidates) add(name string, size int64, modified time.Time) {
 	if c.stamps == nil {
-		c.stamps = map[string]uint64{}
+		c.stamps, c.sizes = map[string]uint64{}, map[string]int64{}
 	}
-	c.stamps[name] = stampOf(name, size, modified)
+	c.stamps[name], c.sizes[name] = stampOf(name, size, modified), size
 	if c.names = append(c.names, name); len(c.names) > 2*c.limit {
 		c.finish()
 	}
@@ -72,7 +77,7 @@ func (c *candidates) addIfComplete(name string, size int64, modified time.Time) 
 		if c.cfg.Once || c.replay { // neither waits for an upload
 			return
 		}
-	case age >= c.cfg.Settle:
+	case age >= c.cfg.Settle && (age >= unfinishedLineFactor*c.cfg.Settle || c.cfg.Once || !c.cfg.endsInLine(name, size)):
 		c.add(name, size, modified)
 		return
 	default:
@@ -93,6 +98,7 @@ func (c *candidates) finish() {
 	}
 	for _, name := range c.names[n:] {
 		delete(c.stamps, name)
+		delete(c.sizes, name)
 	}
 	c.names = c.names[:n]
 }

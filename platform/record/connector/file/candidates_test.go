@@ -177,7 +177,7 @@ func TestAFileWaitsForANewerOneWithALowerNameButNotForever(t *testing.T) {
 	}
 }
 
-func TestAFileThatGrowsAfterItWasReadCausesAWarning(t *testing.T) {
+func TestAFileThatGrowsIsReadAgainWithOrderedNames(t *testing.T) {
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "a.json"), jsonLines(0, 1))
 	f := databasetest.Follow(t, sourceOf(t, "json", SourceConfig{Path: dir, Watch: time.Millisecond, InOrder: true}), nil)
@@ -185,9 +185,7 @@ func TestAFileThatGrowsAfterItWasReadCausesAWarning(t *testing.T) {
 		f.Changes()
 	}
 	write(t, filepath.Join(dir, "a.json"), jsonLines(0, 2))
-	if f.Changes(); !strings.Contains(f.Warning, "a.json has grown") {
-		t.Errorf("got the warning %q", f.Warning)
-	}
+	databasetest.Same(t, f.Take(1), []string{`+{"n":1,"s":"v1"}`})
 }
 
 func TestOrderedNamesResumeAfterANameThatIsNotUTF8(t *testing.T) {

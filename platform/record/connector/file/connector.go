@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
@@ -72,7 +73,7 @@ INSERT INTO cities SELECT city, amount FROM landed;`,
 	Sink: &connector.SinkKind{Spec: sinkSpec, About: aboutSink, Open: openSink},
 }
 
-// aboutSink returns the sink's traits. Files appear atomically only if the path is a directory.
+// aboutSink returns the sink's traits.
 func aboutSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
 	name := FormatOf(v) // from the extension, before the path becomes a directory
 	v = withLocalPath(v, true).WithText("format", name)
@@ -101,7 +102,10 @@ func aboutSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, e
 		if err == nil && (v.Has("compression") || v.Has("success_file_delay")) {
 			err = sinkSpec.Fault("path", "compression and success_file_delay require a directory; end the path with /")
 		}
-		traits.Single, traits.Guarantees = true, traits.Guarantees[1:]
+		traits.Single = true
+	}
+	if isStream(v.Text("path")) || v.Text(database.DeliveryField.Name) == database.AtLeastOnce {
+		traits.Guarantees = traits.Guarantees[1:]
 	}
 	if v.Duration("success_file_delay") > 0 {
 		traits.Single = true
@@ -168,8 +172,8 @@ var sourceSpec = connector.Spec{
 	Kind:      "file source",
 	Normalize: normalizeSource,
 	Doc: "Reads JSON Lines, CSV or plain text (optionally compressed with gzip or zstd), Parquet, or Avro container files. If the watch option is set, the source keeps " +
-		"reading new files in a directory. Each file is identified by its name and read only once, and an unreadable file becomes a dead letter. " +
-		"Files whose names start with a dot or an underscore are skipped. Write each file under such a name, and rename it when it is complete.",
+		"reading new files in a directory. Each file is identified by its name, and only its appended lines are read later. An unreadable file becomes a dead letter. " +
+		"Files whose names start with a dot or an underscore are skipped.",
 	Fields: slices.Concat([]connector.Field{
 		{Name: "path", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "A file, a directory or a pattern such as logs/*.jsonl, which can be local (optionally as a file:// URI), in a bucket " +
 			"(s3://BUCKET/logs/) or in HDFS (hdfs://NAMENODE/logs/). Use - for standard input.", Required: true},
@@ -185,7 +189,10 @@ var sourceSpec = connector.Spec{
 		{Name: "watch", Also: []string{"source.monitor-interval"}, Type: connector.Duration, Role: connector.RoleProgress, Doc: "The interval, such as 10s, at which the source checks a directory for new files. If omitted, the source reads the existing files and finishes."},
 		{Name: "min_file_age", Type: connector.Duration, Role: connector.RoleTuning, Default: "2s", Doc: "If watch is set, a local or HDFS file is read only after it has been unmodified for this long."},
 		{Name: "ordered_names", Type: connector.Flag, Role: connector.RoleProgress, Doc: "Set this option for a watched directory if the names of new files always sort after the existing names, for " +
-			"example because they start with a timestamp. Weir then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
+			"example because they start with a timestamp. Weir then stores only the last name instead of up to 28 bytes per file, and lists a bucket starting from that name."},
+		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Default: string(connector.FailOnLoss),
+			Doc:     "The action to take when a watched file is rewritten after it was read, or arrives too late for ordered_names.",
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "ignore the file and mark the results as incomplete"}}},
 		{Name: "splits", Type: connector.Number, Role: connector.RoleTuning, Default: "1", Doc: "The number of tasks that can read a watched directory in parallel. If set to 1, files are read in name order."},
 	}, bucketoptions.Fields, hdfsFields, formatoptions.ReadFields, []connector.Field{readExactStrings, formatoptions.ExactNumbersField, metadataField}),
 }
@@ -197,8 +204,9 @@ var sinkSpec = connector.Spec{
 		"and an object under `_weir_marks/` in a bucket. If it is not allowed to, it keeps writing and logs that it cannot check.",
 	Fields: slices.Concat([]connector.Field{
 		{Name: "path", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The output directory: a path that ends with /, a file:// URI, a bucket prefix " +
-			"(s3://BUCKET/out/) or an HDFS directory (hdfs://NAMENODE/out/). You can also specify a single local file, or a hyphen (-) for standard output. These two destinations support only at-least-once " +
-			"delivery. In SQL, this guarantee is selected automatically. In a pipeline file, set guarantee: at_least_once.", Required: true},
+			"(s3://BUCKET/out/) or an HDFS directory (hdfs://NAMENODE/out/). You can also specify a single local file, or a hyphen (-) for standard output. " +
+			"Standard output is at-least-once, which a pipeline file must declare with guarantee: at_least_once.", Required: true},
+		database.DeliveryField,
 		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The file format. By default, it is inferred from the file extension. If that is not possible, json is used.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.TableFormats)},
 		formatoptions.SchemaField,
 		{Name: "header", Type: connector.Text, Role: connector.RoleEncoding, Doc: "Whether CSV files start with a header line.", Default: "yes", Choices: yesNo},
@@ -268,6 +276,7 @@ func ReadSourceConfig(ctx context.Context, env connector.Env, v connector.Values
 	cfg = SourceConfig{
 		Files: env.Files, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("min_file_age"), Lanes: int(v.Number("splits")), InOrder: v.Flag("ordered_names"),
 		Path: path, Keyed: len(options.Key) > 0, Schema: all, Records: rows, Metadata: metadata, Partitions: partitionColumns(v), ExactStrings: v.Flag(formatoptions.ExactStrings), Stdin: env.Stdin, Log: env.Log, Memory: env.Memory,
+		SkipLoss:   v.Text("on_data_lost") == string(connector.SkipLoss),
 		Text:       textfile.Options{Format: name, Header: SourceHeader(v), Said: options, Encoding: options.Encoding},
 		NewDecoder: func(o format.Options) (format.Decoder, error) { return formats.NewDecoder(name, rows, o) },
 	}

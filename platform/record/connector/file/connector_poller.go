@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
+	"github.com/weirstream/weir/platform/record/format/textfile"
 )
 
 // pollerPlace identifies a watched directory. A local directory belongs to the process that polls it.
@@ -49,6 +50,7 @@ func (l lookout) left(ctx context.Context, left *connector.IdleSource) (*IdleSou
 	}
 	known, err := NewIdleSource(ctx, SourceConfig{
 		Files: l.env.Files, Bucket: place, Path: path, Partitions: partitionColumns(v), Log: l.env.Log,
+		Text:  textfile.Options{Format: FormatOf(v)},
 		Watch: v.Duration("watch"), Settle: v.Duration("min_file_age"), Lanes: int(v.Number("splits")), InOrder: v.Flag("ordered_names"),
 	}, left.At)
 	left.Known = known

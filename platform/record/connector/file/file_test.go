@@ -415,11 +415,11 @@ func TestOneFileAndStandardOutputAreWrittenAsOutputComes(t *testing.T) {
 	}
 }
 
-func TestAnExactlyOnceSinkNeedsAFolder(t *testing.T) {
-	for _, path := range []string{Stdio, t.TempDir() + "/x.jsonl"} {
+func TestStandardOutputIsNotExactlyOnce(t *testing.T) {
+	for _, path := range []string{Stdio, "/dev/stdout"} {
 		_, err := NewSink(SinkConfig{Path: path, Schema: rowSchema, NewEncoder: func() (format.Encoder, error) { return nil, nil }})
-		if err == nil || !strings.Contains(err.Error(), "end the path with /") {
-			t.Error(err)
+		if !errors.Is(err, connector.ErrPermanent) {
+			t.Errorf("%s: got %v", path, err)
 		}
 	}
 }

@@ -3,15 +3,19 @@ package file
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// maxRecentFiles is the number of files that a lane checks for changes after it has read them. A file whose writer
-// pauses for longer than the settle time is read before it is complete.
+// maxRecentFiles is the number of files whose contents a lane checks for changes. Of older local files, it checks the size.
 const maxRecentFiles = 32
+
+// sweepShare is the inverse of the share of time that a lane spends on checking its older files.
+const sweepShare = 20
 
 // recentFile describes a file as it was read. It is part of the lane's position.
 type recentFile struct {
@@ -20,8 +24,20 @@ type recentFile struct {
 	Modified int64  `json:"modified"`           // in nanoseconds
 	Checksum uint64 `json:"checksum,omitempty"` // 0 if the file was not hashed
 	Stamp    uint64 `json:"stamp,omitempty"`    // of a remote file; see version
+	// Fingerprint and Lines are set if reading can continue at Size; see extent.
+	Fingerprint uint32 `json:"fingerprint,omitempty"`
+	Lines       int64  `json:"lines,omitempty"`
 	// Ignored is set if the file is not checked, for example because it has been reported.
 	Ignored bool `json:"ignored,omitempty"`
+}
+
+func (f *recentFile) digest() uint64 { return digestOf(unescapeName(f.Name)) }
+
+func (f *recentFile) extent() extent {
+	if f.Ignored {
+		return extent{}
+	}
+	return extent{f.Size, f.Fingerprint}
 }
 
 // rememberFile records a file that has been read.
@@ -32,6 +48,10 @@ func (l *lane) rememberFile(f openFile) {
 	} else {
 		size, modified, err := l.source.stat(l.ctx, f.Name)
 		read.Size, read.Modified, read.Ignored = size, modified.UnixNano(), err != nil
+		if f.Size > 0 {
+			read.Size = f.Size
+		}
+		read.Fingerprint, read.Lines = l.endOfText(f.Name, read.Size)
 	}
 	if v.Checksum != v.Stamp {
 		read.Checksum = v.Checksum
@@ -39,16 +59,96 @@ func (l *lane) rememberFile(f openFile) {
 	l.addRecent(read)
 }
 
-func (l *lane) addRecent(f recentFile) {
-	if l.recent = append(l.recent, f); len(l.recent) > maxRecentFiles {
-		if l.source.cfg.InOrder {
-			l.floor = max(l.floor, unescapeName(l.recent[0].Name))
-		}
-		l.recent = l.recent[1:]
+// endOfText returns the fingerprint and the lines of the current file if it was read as plain text up to a size.
+func (l *lane) endOfText(name string, size int64) (fingerprint uint32, lines int64) {
+	r, _ := l.inner.(*reader)
+	if r == nil || r.packed || r.text.Listed() {
+		return 0, 0
 	}
+	offset, lines := r.text.Position()
+	if offset != size { // the file has another encoding, or was not read to its end
+		return 0, 0
+	}
+	f, err := l.source.cfg.Files.Open(name)
+	if err != nil {
+		return 0, 0
+	}
+	defer f.Close()
+	return fingerprintOf(f, size), lines
 }
 
-// list finds new files. With the same requests, it looks for a recent remote file that was replaced, and for a file that
+func (l *lane) addRecent(f recentFile) {
+	l.recent = append(slices.DeleteFunc(l.recent, func(r recentFile) bool { return r.Name == f.Name }), f)
+	if l.source.cfg.Bucket == nil {
+		l.extents[f.digest()] = f.extent()
+	}
+	if len(l.recent) <= maxRecentFiles {
+		return
+	}
+	switch oldest := &l.recent[0]; {
+	case l.source.cfg.InOrder:
+		l.floor = max(l.floor, unescapeName(oldest.Name))
+		delete(l.extents, oldest.digest())
+	case l.source.cfg.Bucket == nil:
+		l.mu.Lock()
+		l.log = oldest.extent().append(l.log, oldest.digest())
+		l.mu.Unlock()
+	}
+	l.recent = l.recent[1:]
+}
+
+// resized reports whether a local file that was read has another size. Deleting or emptying a file adds no rows.
+func (l *lane) resized(name string) bool {
+	digest := digestOf(name)
+	read := l.extents[digest].size
+	if read == 0 || l.source.replay.active && (l.bound == nil || l.bound.sizes[digest].size <= read) {
+		return false
+	}
+	size, _, err := l.source.stat(l.ctx, name)
+	return err == nil && size > 0 && size != read
+}
+
+// begin makes the next found file the current one. ok reports whether there is a fetch to return instead.
+func (l *lane) begin(ctx context.Context) (_ connector.Fetch, ok bool, err error) {
+	f := openFile{Name: l.found[0]}
+	l.found, l.rested = l.found[1:], false
+	if l.source.cfg.Bucket == nil {
+		f.Size = l.sizes[f.Name]
+	}
+	if read := l.extents[digestOf(f.Name)]; read.size == 0 {
+		f.Version, _ = l.source.versionOf(f.Name, l.stamps[f.Name])
+	} else {
+		f.At, err = l.resume(f.Name, read)
+	}
+	switch {
+	case errors.Is(err, errRewritten), errors.Is(err, errLineGrew):
+		lost, err := l.lose(f.Name, err.Error())
+		return lost, err == nil, err
+	case gone(err):
+	case err != nil: // a later listing finds the file again
+		return connector.Fetch{}, false, l.away(ctx, "read "+f.Name, err)
+	default:
+		l.open = []openFile{f}
+	}
+	return connector.Fetch{}, false, nil
+}
+
+// resume returns the position of the lines that were appended to a file.
+func (l *lane) resume(name string, read extent) ([]byte, error) {
+	f, err := l.source.cfg.Files.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	var lines int64
+	if i := slices.IndexFunc(l.recent, func(r recentFile) bool { return r.Name == escapeName(name) }); i >= 0 {
+		lines = l.recent[i].Lines
+	}
+	at, err := l.source.cfg.continuation(f, read, lines)
+	return at.encode(), err
+}
+
+// list finds new and resized files. With the same requests, it looks for a recent remote file that was replaced, and for a file that
 // has arrived too late for the name order.
 func (l *lane) list(ctx context.Context, most int) (candidates, error) {
 	inOrder, from := l.source.cfg.InOrder, l.behind
@@ -58,6 +158,10 @@ func (l *lane) list(ctx context.Context, most int) (candidates, error) {
 	recent := make(map[string]*recentFile, len(l.recent))
 	for i := range l.recent {
 		recent[unescapeName(l.recent[i].Name)] = &l.recent[i]
+	}
+	sweeps, start := !time.Now().Before(l.nextSweep), time.Now()
+	if sweeps {
+		defer func() { l.nextSweep = start.Add(sweepShare * time.Since(start)) }()
 	}
 	return l.source.find(ctx, from, func(name string, stamp func() uint64) bool {
 		switch f := recent[name]; {
@@ -71,7 +175,7 @@ func (l *lane) list(ctx context.Context, most int) (candidates, error) {
 				l.missed = name
 			}
 		}
-		return l.isNew(name)
+		return l.isNew(name) || stamp == nil && (sweeps || recent[name] != nil || l.source.replay.active) && l.resized(name)
 	}, most)
 }
 
@@ -85,57 +189,46 @@ func (s *Source) hasContent(ctx context.Context, name string) bool {
 	return err == nil && info.Mode().IsRegular() && info.Size() > 0
 }
 
-// reportMissed returns a fetch that reports the file that list has noted.
-func (l *lane) reportMissed() connector.Fetch {
+// reportMissed applies on_data_lost to the file that list has noted.
+func (l *lane) reportMissed() (connector.Fetch, error) {
 	name := l.missed
 	l.missed = ""
-	if i := slices.IndexFunc(l.recent, func(f recentFile) bool { return f.Name == escapeName(name) }); i >= 0 {
-		l.recent[i].Ignored = true
-		return l.skipped(fmt.Sprintf("file %s was replaced after it was read, and is not read again; give each file a new name", name))
+	if slices.ContainsFunc(l.recent, func(f recentFile) bool { return f.Name == escapeName(name) }) {
+		return l.lose(name, "was replaced after it was read; give each file a new name")
+	}
+	return l.lose(name, fmt.Sprintf("arrived after %s, so a source with ordered_names does not read it; rename it so that it sorts last", l.after))
+}
+
+// lose applies on_data_lost to a file whose rows cannot be read. A skipped file is reported once.
+func (l *lane) lose(name, why string) (connector.Fetch, error) {
+	lost := &connector.DataLost{Split: l.source.cfg.Path, Reason: "file " + name + " " + why}
+	if !l.source.cfg.SkipLoss {
+		return connector.Fetch{}, lost
 	}
 	l.addRecent(recentFile{Name: escapeName(name), Ignored: true})
-	return l.skipped(fmt.Sprintf("file %s arrived after %s, so a source with ordered_names does not read it; rename it so that it sorts last", name, l.after))
-}
-
-func (l *lane) skipped(reason string) connector.Fetch {
 	l.rested = false
-	return connector.Fetch{After: l.Position(), Advanced: true, Warning: reason, Skipped: &connector.DataLost{Split: l.source.cfg.Path, Reason: reason}}
+	return connector.Fetch{After: l.Position(), Advanced: true, Warning: lost.Reason, Skipped: lost}, nil
 }
 
-// changedFile returns the index of a recent local file that has other contents than were read, or -1.
-func (l *lane) changedFile() int {
+// changedFile returns the name of a recent local file that has its size but other contents, or an empty string.
+func (l *lane) changedFile() string {
+	if l.source.cfg.Bucket != nil || l.source.replay.active { // a replay compares versions instead
+		return ""
+	}
 	for i := range l.recent {
 		f := &l.recent[i]
-		if f.Ignored || l.source.cfg.Bucket != nil {
+		if f.Ignored || f.Checksum == 0 {
 			continue
 		}
 		name := unescapeName(f.Name)
 		size, modified, err := l.source.stat(l.ctx, name)
-		switch {
-		case err != nil || size == 0: // deleting or emptying a file adds no rows
-		case size != f.Size:
-			return i
-		case modified.UnixNano() != f.Modified && f.Checksum != 0:
-			if v, hashed := l.source.versionOf(name, 0); hashed == size && v.Checksum != f.Checksum {
-				return i
-			}
-			f.Modified = modified.UnixNano()
+		if err != nil || size != f.Size || modified.UnixNano() == f.Modified {
+			continue
 		}
+		if v, hashed := l.source.versionOf(name, 0); hashed == size && v.Checksum != f.Checksum {
+			return name
+		}
+		f.Modified = modified.UnixNano()
 	}
-	return -1
-}
-
-// reportChange returns a fetch that reports a changed file as skipped input, once per file.
-func (l *lane) reportChange() (_ connector.Fetch, ok bool) {
-	if l.source.replay.active { // a replay compares versions instead
-		return connector.Fetch{}, false
-	}
-	i := l.changedFile()
-	if i < 0 {
-		return connector.Fetch{}, false
-	}
-	reason := fmt.Sprintf("file %s has grown or changed since it was read, so rows are missing and its last row may be truncated; "+
-		"write files under a name that starts with a dot, and then rename them", unescapeName(l.recent[i].Name))
-	l.recent[i].Ignored = true
-	return l.skipped(reason), true
+	return ""
 }

@@ -1,9 +1,11 @@
 package file
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -13,8 +15,8 @@ import (
 )
 
 func TestAFileThatChangesWhileTheSourceSleepsIsReportedOnce(t *testing.T) {
-	for contents, changed := range map[string]bool{jsonLines(0, 1): false, jsonLines(0, 2): true, jsonLines(1, 2): true} {
-		cfg := SourceConfig{Path: t.TempDir(), Watch: time.Millisecond}
+	for contents, changed := range map[string]bool{jsonLines(0, 1): false, jsonLines(1, 3): true, jsonLines(1, 2): true} {
+		cfg := SourceConfig{Path: t.TempDir(), Watch: time.Millisecond, SkipLoss: true}
 		path := write(t, filepath.Join(cfg.Path, "a.json"), jsonLines(0, 1))
 		f := databasetest.Follow(t, sourceOf(t, "json", cfg), nil)
 		for f.Take(1); !f.Last.Drained; {
@@ -43,7 +45,7 @@ func TestAFileThatChangesWhileTheSourceSleepsIsReportedOnce(t *testing.T) {
 
 func TestLateAndReplacedFilesAreReportedOnce(t *testing.T) {
 	for name, p := range places(t) {
-		cfg := SourceConfig{Watch: time.Millisecond, InOrder: true}
+		cfg := SourceConfig{Watch: time.Millisecond, InOrder: true, SkipLoss: true}
 		var at connector.Position
 		restart := func(after string, want int) {
 			f, gaps := databasetest.Follow(t, p.source(cfg), at), 0
@@ -65,8 +67,69 @@ func TestLateAndReplacedFilesAreReportedOnce(t *testing.T) {
 		if files, ok := p.source(cfg).cfg.Bucket.(*bucket.Files); ok {
 			removeFiles(t, files, "in/30.json")
 		}
-		p.put("30.json", jsonLines(0, 2))
+		p.put("30.json", jsonLines(0, 3))
 		restart("a replacement", 1)
 		restart("no change", 0)
+	}
+}
+
+func TestAppendedLinesAreReadAndOtherChangesFail(t *testing.T) {
+	for _, c := range []struct {
+		first, then string
+		want        []string // nil: data_lost
+	}{
+		{"n,s\n1,a\n", "n,s\n1,a\n2,b\n", []string{`{"n":2,"s":"b"}`}},
+		{"n,s\r\n1,a", "n,s\r\n1,a\r\n2,b", []string{`{"n":2,"s":"b"}`}},
+		{"s,n\na,12", "s,n\na,12345\nb,2\n", nil},
+		{"n,s\n1,a\n", "n,s\n3,c\n2,b\n", nil},
+		{"n,s\n1,abc\n", "n,s\n1,a\n", nil},
+	} {
+		for _, later := range []int{0, maxRecentFiles + 1} {
+			cfg := SourceConfig{Path: t.TempDir(), Watch: time.Millisecond}
+			path := write(t, filepath.Join(cfg.Path, "a.csv"), c.first)
+			for i := range later {
+				write(t, filepath.Join(cfg.Path, fmt.Sprint("b", i)), "n,s\n0,x\n")
+			}
+			f := databasetest.Follow(t, sourceOf(t, "csv", cfg), nil)
+			for f.Take(1 + later); !f.Last.Drained; {
+				f.Changes()
+			}
+			restart := func() {
+				at, err := f.Reader.(*lane).Keep(f.Position())
+				if err != nil {
+					t.Fatal(err)
+				}
+				f = databasetest.Follow(t, sourceOf(t, "csv", cfg), at)
+			}
+			write(t, path, c.then)
+			restart()
+			fetch, err := f.Next(t.Context())
+			if got := databasetest.Lines(fetch.Batch); !slices.Equal(got, c.want) || errors.As(err, new(*connector.DataLost)) != (c.want == nil) {
+				t.Errorf("%q after %d files: got %v, %v; want %v", c.then, later, got, err, c.want)
+			}
+			for i := 0; i < 2 && err == nil; i++ {
+				restart()
+				if fetch, err := f.Next(t.Context()); err != nil || fetch.Batch != nil || !fetch.Drained {
+					t.Errorf("%q after %d files and a restart: got %+v, %v", c.then, later, fetch, err)
+				}
+			}
+		}
+	}
+}
+
+func TestAFileThatEndsWithinALineWaitsLonger(t *testing.T) {
+	cfg := SourceConfig{Path: t.TempDir(), Watch: time.Millisecond, Settle: time.Hour}
+	for name, text := range map[string]string{"complete": "1,a\n", "paused": "1,a\n2,", "old": "1,a"} {
+		age := 2 * time.Hour
+		if name == "old" {
+			age *= unfinishedLineFactor
+		}
+		if err := os.Chtimes(write(t, filepath.Join(cfg.Path, name), text), time.Time{}, time.Now().Add(-age)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	found, err := sourceOf(t, "csv", cfg).find(t.Context(), "", anyName, maxFound)
+	if want := []string{cfg.Path + "/complete", cfg.Path + "/old"}; err != nil || !slices.Equal(found.names, want) {
+		t.Errorf("got %v, %v; want %v", found.names, err, want)
 	}
 }

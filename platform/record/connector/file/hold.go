@@ -11,11 +11,12 @@ import (
 type laneBound struct {
 	lanePosition
 	order map[uint64]int // the digests of Files, with their ranks from 1
+	sizes map[uint64]extent
 }
 
 func parseLaneBound(p connector.Position) (*laneBound, error) {
 	at, err := parseLanePosition(p)
-	b := &laneBound{at, map[uint64]int{}}
+	b := &laneBound{at, map[uint64]int{}, at.extents()}
 	for i := 0; i < len(at.Files); i += nameBytes {
 		b.order[digestAt(at.Files, i)] = 1 + i/nameBytes
 	}
@@ -26,6 +27,7 @@ func parseLaneBound(p connector.Position) (*laneBound, error) {
 // that a backfill adopts at its bound, so they would be late if they were read afterward.
 func (b *laneBound) includeOpenFiles(inOrder bool) {
 	for _, f := range b.Open {
+		b.sizes[digestOf(f.Name)] = extent{size: f.Size}
 		if b.Version = b.Version.plus(f.Version); inOrder {
 			b.After = max(b.After, f.Name)
 		} else {
@@ -66,6 +68,11 @@ func (l *lane) stop() (connector.Fetch, error) {
 	f := connector.Fetch{After: l.Position(), Hold: connector.AtHold}
 	if len(l.bound.Open) > 0 {
 		f.Hold = connector.PastHold
+	}
+	for digest, other := range l.bound.sizes {
+		if other.size > 0 && l.extents[digest].size > other.size { // the file has grown
+			f.Hold = connector.PastHold
+		}
 	}
 	missing := 0
 	for digest := range l.bound.order {

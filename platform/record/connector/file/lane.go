@@ -46,7 +46,10 @@ func digestAt(b []byte, i int) uint64 { return binary.LittleEndian.Uint64(b[i:])
 type lanePosition struct {
 	Read  int    `json:"read,omitempty"`
 	Files []byte `json:"files,omitempty"`
-	// Version is that of the files that were read completely.
+	// Extents is the log of the local files that are no longer recent; see extent. A Fetch contains only its length, as Logged.
+	Extents []byte `json:"extents,omitempty"`
+	Logged  int    `json:"logged,omitempty"`
+	// Version is that of the files that were read completely. It is nil after a file has grown.
 	Version *version `json:"version,omitempty"`
 	// Recent are the files that are checked for changes.
 	Recent []recentFile `json:"recent,omitempty"`
@@ -62,6 +65,7 @@ type openFile struct {
 	Name    string          `json:"name"`
 	At      json.RawMessage `json:"at,omitempty"` // empty at the start of the file
 	Version *version        `json:"version,omitempty"`
+	Size    int64           `json:"size,omitempty"` // of a local file, when it was listed
 }
 
 func parseLanePosition(p connector.Position) (lanePosition, error) {
@@ -69,7 +73,7 @@ func parseLanePosition(p connector.Position) (lanePosition, error) {
 	if err := json.Unmarshal(p, &out); err != nil {
 		return out, fmt.Errorf("position %.100q: %w", p, err)
 	}
-	if len(out.Files)%nameBytes != 0 || out.Read < 0 {
+	if len(out.Files)%nameBytes != 0 || out.Read < 0 || len(out.Extents)%extentBytes != 0 || out.Logged < 0 {
 		return out, fmt.Errorf("position %.100q is corrupt", p)
 	}
 	return out.withNames(unescapeName), nil
@@ -105,14 +109,17 @@ type lane struct {
 	inner  connector.Reader
 	after  string            // with InOrder
 	stamps map[string]uint64 // of found
+	sizes  map[string]int64
 
 	version       *version // see lanePosition
 	redistributed bool
 
 	overtaking overtaking
 	recent     []recentFile
-	floor      string // see lanePosition
-	missed     string // a file that a listing has found replaced or late, and that has not been reported
+	floor      string            // see lanePosition
+	missed     string            // a file that a listing has found replaced or late, and that has not been reported
+	extents    map[uint64]extent // of recent and older files
+	nextSweep  time.Time         // when a listing checks the older files again
 
 	retry *backoff.Backoff // nil while files are accessible
 
@@ -120,11 +127,12 @@ type lane struct {
 
 	mu   sync.Mutex // guards the fields below, because checkpoints are written concurrently with the reader
 	read []byte     // the digests, in the order in which the files were read
+	log  []byte     // see lanePosition.Extents
 	kept [2]connector.Position
 }
 
 func (s *Source) openLane(ctx context.Context, id string, after connector.Position) (*lane, error) {
-	l := &lane{source: s, ctx: ctx, names: map[uint64]struct{}{}}
+	l := &lane{source: s, ctx: ctx, names: map[uint64]struct{}{}, extents: map[uint64]extent{}}
 	var ok bool
 	if l.number, l.of, ok = parseLane(id); !ok {
 		return nil, fmt.Errorf("file source %s: invalid split %q for a watched directory", s.cfg.Path, id)
@@ -146,6 +154,10 @@ func (s *Source) openLane(ctx context.Context, id string, after connector.Positi
 	}
 	l.open, l.after, l.behind, l.read = p.Open, p.After, p.After, p.Files
 	l.version, l.redistributed, l.recent = p.Version, p.Redistributed, p.Recent
+	l.extents = p.extents()
+	for digest, e := range (&lanePosition{Extents: p.Extents}).extents() { // without the replaced entries
+		l.log = e.append(l.log, digest)
+	}
 	if l.floor = unescapeName(p.Floor); len(l.recent) == 0 { // as in the positions of earlier releases
 		l.floor = l.after
 	}
@@ -184,8 +196,8 @@ func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 			continue
 		}
 		if len(l.found) == 0 {
-			if f, ok := l.reportChange(); ok {
-				return f, nil
+			if name := l.changedFile(); name != "" {
+				return l.lose(name, errRewritten.Error())
 			}
 			if err := l.look(ctx); err != nil {
 				if err = l.away(ctx, "list new files", err); err != nil {
@@ -195,11 +207,12 @@ func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 			}
 		}
 		if l.missed != "" {
-			return l.reportMissed(), nil
+			return l.reportMissed()
 		}
 		if len(l.found) > 0 {
-			v, _ := l.source.versionOf(l.found[0], l.stamps[l.found[0]])
-			l.open, l.found, l.rested = []openFile{{Name: l.found[0], Version: v}}, l.found[1:], false
+			if f, ok, err := l.begin(ctx); ok || err != nil {
+				return f, err
+			}
 			continue
 		}
 		if l.bound != nil && !l.young {
@@ -233,7 +246,7 @@ func (l *lane) look(ctx context.Context) error {
 	}
 	l.overtaking.restrict(&found, time.Now())
 	l.rested = l.rested && l.withheld == found.withheld
-	l.found, l.stamps, l.young, l.withheld = found.names, found.stamps, found.young, found.withheld
+	l.found, l.stamps, l.sizes, l.young, l.withheld = found.names, found.stamps, found.sizes, found.young, found.withheld
 	if n := len(l.found); n > 0 {
 		l.checkOrder(l.found[0], l.found[n-1], found.abandoned)
 	}
@@ -271,7 +284,7 @@ func (l *lane) checkOrder(first, last, abandoned string) {
 func (l *lane) step(ctx context.Context) (_ connector.Fetch, ok bool, err error) {
 	at := &l.open[0]
 	if l.inner == nil {
-		l.inner, err = l.source.openFile(l.ctx, at.Name, connector.Position(at.At))
+		l.inner, err = l.source.openPrefix(l.ctx, at.Name, connector.Position(at.At), at.Size)
 	}
 	var f connector.Fetch
 	if err == nil {
@@ -347,11 +360,11 @@ func (l *lane) done() error {
 	name := l.open[0].Name
 	l.rememberFile(l.open[0])
 	l.finished, l.version = true, l.version.plus(l.open[0].Version)
-	if l.source.cfg.InOrder {
+	d := digestOf(name)
+	if _, known := l.names[d]; l.source.cfg.InOrder {
 		l.after = max(l.after, name)
-	} else {
+	} else if !known {
 		l.mu.Lock()
-		d := digestOf(name)
 		l.names[d] = struct{}{}
 		l.read = binary.LittleEndian.AppendUint64(l.read, d)
 		l.mu.Unlock()
@@ -375,7 +388,8 @@ func (l *lane) leave() error {
 
 // Position implements connector.Reader. It returns the compact form of the position.
 func (l *lane) Position() connector.Position {
-	return lanePosition{Read: len(l.read) / nameBytes, After: l.after, Version: l.version, Redistributed: l.redistributed, Open: l.open, Recent: l.recent, Floor: escapeName(l.floor)}.encode()
+	return lanePosition{Read: len(l.read) / nameBytes, Logged: len(l.log),
+		After: l.after, Version: l.version, Redistributed: l.redistributed, Open: l.open, Recent: l.recent, Floor: escapeName(l.floor)}.encode()
 }
 
 // Keep implements connector.PositionSnapshotter.
@@ -389,10 +403,10 @@ func (l *lane) Keep(short connector.Position) (connector.Position, error) {
 	if err != nil || p.Files != nil { // as it was restored
 		return short, err
 	}
-	if p.Read*nameBytes > len(l.read) {
+	if p.Read*nameBytes > len(l.read) || p.Logged > len(l.log) {
 		return nil, fmt.Errorf("position %.100q was written by a different kind of file reader", short)
 	}
-	p.Files, p.Read = l.read[:p.Read*nameBytes], 0
+	p.Files, p.Read, p.Extents, p.Logged = l.read[:p.Read*nameBytes], 0, l.log[:p.Logged], 0
 	l.kept = [2]connector.Position{short, p.encode()}
 	return l.kept[1], nil
 }

@@ -28,6 +28,9 @@ type markStore interface {
 }
 
 func (s *Sink) markStore() markStore {
+	if !s.folder {
+		return s.journal()
+	}
 	switch remote := s.cfg.Bucket.(type) {
 	case *bucket.Files:
 		return objectMarks{remote, s.cfg.Path}
@@ -107,6 +110,8 @@ func (s *Sink) checkMark(ctx context.Context, m connector.Mark) error {
 	case found == 0:
 		s.warnUnchecked("the sink's mark is missing")
 		return nil
+	case !s.folder:
+		return m.Lost("file "+s.destination(), found)
 	case s.cfg.Bucket == nil: // a local mark that cannot be raised is removed
 		return m.Lost("directory "+s.destination(), found)
 	}

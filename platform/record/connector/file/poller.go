@@ -43,7 +43,7 @@ func (l *IdleSource) News(ctx context.Context) (bool, error) {
 	}
 	l.next = time.Now().Add(l.source.cfg.Watch)
 	for _, lane := range l.lanes {
-		if len(lane.open) > 0 || lane.changedFile() >= 0 {
+		if len(lane.open) > 0 || lane.changedFile() != "" {
 			return true, nil
 		}
 		found, err := lane.list(ctx, 1)

@@ -43,7 +43,7 @@ func (s *Source) Recover(ctx context.Context, record *connector.Raw) error {
 		record.File = &textLayout{cfg: &s.cfg, options: s.cfg.Text.Said}
 		return nil
 	}
-	r, err := s.open(ctx, record.Topic, nil)
+	r, err := s.open(ctx, record.Topic, nil, 0)
 	if err != nil {
 		return fmt.Errorf("read the start of file %s: %w", record.Topic, err)
 	}

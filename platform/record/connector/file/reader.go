@@ -68,7 +68,7 @@ type reader struct {
 	emitted  bool           // a batch has been returned
 }
 
-func (s *Source) open(ctx context.Context, name string, after connector.Position) (*reader, error) {
+func (s *Source) open(ctx context.Context, name string, after connector.Position, size int64) (*reader, error) {
 	r := &reader{source: s, cfg: s.cfg, name: name, builder: batch.NewBuilder(s.cfg.Schema), record: format.Record{TimeMicros: format.NoTime}}
 	from := position{}
 	if after != nil {
@@ -80,6 +80,9 @@ func (s *Source) open(ctx context.Context, name string, after connector.Position
 	var err error
 	if name != Stdio || s.cfg.Bucket != nil {
 		r.file, err = s.handle(ctx, name)
+	}
+	if f, local := r.file.(diskFile); local && size > 0 {
+		r.file = filePrefix{io.NewSectionReader(f, 0, size), f}
 	}
 	if err == nil {
 		err = r.start(from)

@@ -26,8 +26,7 @@ const (
 // SinkConfig says what a sink writes and how.
 type SinkConfig struct {
 	// Path is a folder, which ends in a slash or is there: files are created in
-	// it, each whole. Or a file, or Stdio: both are written as output comes, by
-	// one task, with at least once. A file keeps what it has, and grows.
+	// it, each whole. Or a file or Stdio, to which one task appends. Stdio is at-least-once.
 	Path   string
 	Schema *schema.Schema // of what stands in files
 	// Partition names folders by columns of Rows, which come.
@@ -111,8 +110,8 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 		}
 		s.folder = cfg.Path != Stdio && (strings.HasSuffix(cfg.Path, "/") || err == nil && info.IsDir())
 	}
-	if cfg.Guarantee == connector.ExactlyOnce && !s.folder {
-		return nil, fmt.Errorf("file sink %s: %w: %s requires a directory, where files are created atomically; end the path with /, or set guarantee: %s",
+	if cfg.Guarantee == connector.ExactlyOnce && cfg.Bucket == nil && isStream(cfg.Path) {
+		return nil, fmt.Errorf("file sink %s: %w: %s requires a file or a directory; set guarantee: %s",
 			cfg.Path, connector.ErrPermanent, connector.ExactlyOnce, connector.AtLeastOnce)
 	}
 	if (cfg.NewTable != nil || len(cfg.Partition) > 0 || cfg.Bucket != nil || cfg.Compression != Plain || cfg.SuccessAfter > 0) && !s.folder {
@@ -147,6 +146,13 @@ func (s *Sink) Open(_ context.Context, id connector.WriterID) (connector.Writer,
 	if id.Task != 0 {
 		return nil, fmt.Errorf("cannot open writer %s: %w: %s is a single file, which only one task can write; set the parallelism to 1, or specify a directory", id, connector.ErrPermanent, s.cfg.Path)
 	}
+	if s.cfg.Guarantee == connector.ExactlyOnce {
+		out, err := s.openAppendWriter(w)
+		if err != nil {
+			return nil, fmt.Errorf("cannot open writer %s: file %s: %w", id, s.cfg.Path, err)
+		}
+		return out, nil
+	}
 	w.out = s.cfg.Stdout
 	empty := true
 	if s.cfg.Path != Stdio {
@@ -159,6 +165,11 @@ func (s *Sink) Open(_ context.Context, id connector.WriterID) (connector.Writer,
 		w.header()
 	}
 	return w, nil
+}
+
+// isStream reports whether a path names standard output or a similar device, which cannot be read back.
+func isStream(path string) bool {
+	return path == Stdio || strings.HasPrefix(path, "/dev/fd/") || filepath.Dir(path) == "/dev"
 }
 
 // Close ends the sink.

@@ -67,6 +67,8 @@ type SourceConfig struct {
 	Files connector.Files
 	// InOrder: names of new files sort behind those of all earlier ones.
 	InOrder bool
+	// SkipLoss continues after a file that was rewritten or has arrived too late.
+	SkipLoss bool
 	// Keyed is set if the files contain upserts, so that their order matters.
 	Keyed bool
 	// Memory is the account from which decoders reserve their buffers. Nil means unlimited.
@@ -173,12 +175,17 @@ func (s *Source) Open(ctx context.Context, split connector.Split, after connecto
 }
 
 func (s *Source) openFile(ctx context.Context, name string, after connector.Position) (connector.Reader, error) {
+	return s.openPrefix(ctx, name, after, 0)
+}
+
+// openPrefix opens a file. A local text file is read only up to a size, unless that is 0.
+func (s *Source) openPrefix(ctx context.Context, name string, after connector.Position, size int64) (connector.Reader, error) {
 	var r connector.Reader
 	var err error
 	if s.cfg.Rows != nil {
 		r, err = s.openTable(ctx, name, after)
 	} else {
-		r, err = s.open(ctx, name, after)
+		r, err = s.open(ctx, name, after, size)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", name, lasting(err))

@@ -162,8 +162,12 @@ func (s *Source) Settle(_ context.Context, at map[string]connector.Position) map
 			to := &lanes[digestAt(p.Files, i)%uint64(len(lanes))]
 			to.Files = append(to.Files, p.Files[i:i+nameBytes]...)
 		}
+		for digest, e := range p.extents() {
+			to := &lanes[digest%uint64(len(lanes))]
+			to.Extents = e.append(to.Extents, digest)
+		}
 		for _, f := range p.Recent {
-			if to := &lanes[digestOf(unescapeName(f.Name))%uint64(len(lanes))]; len(to.Recent) < maxRecentFiles {
+			if to := &lanes[f.digest()%uint64(len(lanes))]; len(to.Recent) < maxRecentFiles {
 				to.Recent = append(to.Recent, f)
 			}
 		}

@@ -52,7 +52,7 @@ func (w *writer) header() {
 // Write encodes rows, a line each.
 func (w *writer) Write(b *batch.Batch) error {
 	w.finished = false
-	if len(w.open) == 0 && w.out == nil {
+	if len(w.open) == 0 && w.sink.folder {
 		w.opened = time.Now()
 		w.header()
 	}
@@ -216,6 +216,9 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 }
 
 func (s *Sink) createFiles(ctx context.Context, t connector.Transaction) error {
+	if bytes.Equal(t.Meta, appendMeta) {
+		return s.appendOnce(&t)
+	}
 	var meta txnMeta
 	if err := json.Unmarshal(t.Meta, &meta); err != nil {
 		return fmt.Errorf("%w: %w", connector.ErrPermanent, err)

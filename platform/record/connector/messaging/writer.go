@@ -47,6 +47,9 @@ type message struct {
 	from, to int
 }
 
+// Guarantee implements connector.GuaranteeReporter.
+func (*writer) Guarantee() connector.Guarantee { return connector.AtLeastOnce }
+
 // Sent returns the total size of all flushed messages.
 func (w *writer) Sent() uint64 { return w.sentBytes }
 

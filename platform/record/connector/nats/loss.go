@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -75,14 +76,47 @@ func (f *streamFeed) checkGap(ctx context.Context, d *delivery) error {
 	switch {
 	case err != nil:
 		return err
-	case f.at.Last+1 < state.FirstSeq:
+	case f.passesFirst():
 		return f.lose(min(through, state.FirstSeq-1))
 	case !f.filtered && through > f.at.Existing && !leavesGaps(&f.state.Config):
-		return f.lose(through)
-	case f.filtered && state.NumDeleted > f.at.Deleted, !f.filtered && through > f.at.Existing:
-		f.warnOfDeletions()
+		if err = f.lose(through); err == nil {
+			f.at.Deleted = state.NumDeleted
+		}
+		return err
 	}
-	f.at.Deleted = state.NumDeleted
+	return f.checkDeletions(ctx)
+}
+
+// passesFirst reports whether unread messages can have preceded the stream's first one. A mirror adopts the sequence numbers of its
+// origin, so its first message can have any number.
+func (f *streamFeed) passesFirst() bool {
+	c, state := &f.state.Config, &f.state.State
+	if f.at.Last+1 >= state.FirstSeq {
+		return false
+	}
+	expires := c.MaxAge > 0 && time.Since(f.state.Created) > c.MaxAge
+	full := c.MaxMsgs > 0 && state.Msgs >= uint64(c.MaxMsgs) || c.MaxBytes > 0 && state.Bytes >= uint64(c.MaxBytes)/2
+	return c.Mirror == nil || f.at.AnchorTime != 0 || expires || full
+}
+
+// checkDeletions applies on_data_lost if unread messages were deleted from the middle of a stream that has no gaps by design.
+func (f *streamFeed) checkDeletions(ctx context.Context) error {
+	at, deleted := &f.at, f.state.State.NumDeleted
+	if deleted == 0 || deleted == at.Deleted || leavesGaps(&f.state.Config) {
+		at.Deleted = deleted
+		return nil
+	}
+	details, err := f.info(ctx, f.source.stream, jetstream.WithDeletedDetails(true))
+	if err != nil {
+		return err
+	}
+	unread := slices.DeleteFunc(details.State.Deleted, func(n uint64) bool { return n <= at.Last || n <= at.Existing && deleted < at.Deleted })
+	if len(unread) > 0 {
+		if err := f.skip(f.removed(slices.Min(unread), slices.Max(unread))); err != nil {
+			return err
+		}
+	}
+	at.Deleted = details.State.NumDeleted
 	return nil
 }
 
@@ -91,17 +125,19 @@ func leavesGaps(c *jetstream.StreamConfig) bool {
 	return c.Retention != jetstream.LimitsPolicy || c.MaxMsgsPerSubject > 0 || c.AllowRollup || c.AllowMsgTTL || c.Mirror != nil
 }
 
-// warnOfDeletions reports gaps inside the stream that may be harmless.
-func (f *streamFeed) warnOfDeletions() {
-	f.fetch.Warning = fmt.Sprintf("messages of stream %q after sequence %d may have been deleted or replaced before they were read", f.source.stream, f.at.Last)
+// removed describes the loss of messages within a range of sequence numbers.
+func (f *streamFeed) removed(from, to uint64) *connector.DataLost {
+	lost := &connector.DataLost{From: from, To: to, Reason: "the messages were removed from the stream before they were read"}
+	if f.filtered {
+		lost.Reason += ", and NATS does not record whether they matched the subject filter"
+	}
+	return lost
 }
 
 // lose applies on_data_lost to the messages from the position through a sequence number.
 func (f *streamFeed) lose(through uint64) error {
-	lost := &connector.DataLost{From: f.at.Last + 1, To: through, Reason: "the messages were removed from the stream before they were read"}
-	if f.filtered {
-		lost.Reason += fmt.Sprintf(", and NATS does not record whether they matched %q", f.source.subject)
-	} else if f.source.splits == 1 {
+	lost := f.removed(f.at.Last+1, through)
+	if !f.filtered && f.source.splits == 1 {
 		lost.Messages = through - f.at.Last
 	}
 	err := f.skip(lost)
@@ -116,7 +152,7 @@ func (f *streamFeed) lose(through uint64) error {
 func (f *streamFeed) rewind() error {
 	err := f.skip(&connector.DataLost{From: f.at.Last + 1, Reason: fmt.Sprintf("%v after it was read up to sequence %d", errRewound, f.at.Last)})
 	if err == nil {
-		f.at = position{AnchorTime: f.at.AnchorTime, Created: f.state.Created.UnixNano()}
+		f.at = position{AnchorTime: f.at.AnchorTime, Created: f.state.Created.UnixNano(), Deleted: f.state.State.NumDeleted}
 	}
 	return err
 }

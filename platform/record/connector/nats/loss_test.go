@@ -120,21 +120,60 @@ func TestOtherSubjectsAdvanceThePosition(t *testing.T) {
 	}
 }
 
-func TestDeletedMessagesAreALossUnlessAFilterMayExcludeThem(t *testing.T) {
+func TestOnlyTheDeletionOfUnreadMessagesIsALoss(t *testing.T) {
+	t.Parallel()
+	for _, filter := range []string{"", filterA} {
+		for deleted, lost := range map[uint64]bool{2: false, 5: true, 6: true} {
+			f := newFixture(t, jetstream.StreamConfig{})
+			f.put("rows.a", 3)
+			at := f.caughtUp(filter)
+			f.put("rows.a", 3)
+			f.must(f.stream.DeleteMsg(t.Context(), deleted))
+			r, err := f.source(filter).Open(t.Context(), connector.Split{ID: onlySplit}, at)
+			if err == nil {
+				_, err = f.readAll(r)
+				r.Close()
+			}
+			if (err != nil) != lost || errors.As(err, new(*connector.DataLost)) != lost {
+				t.Errorf("filter %q, message %d deleted: got %v", filter, deleted, err)
+			}
+			if got, err := f.readAll(databasetest.Follow(t, f.source(filter+`,"on_data_lost":"skip"`), at)); err != nil || lost && len(got) != 2 {
+				t.Errorf("filter %q, skipping message %d: got %v, %v", filter, deleted, got, err)
+			}
+		}
+	}
+}
+
+func TestTheGapsOfAFilteredMirrorAreNoLoss(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, jetstream.StreamConfig{})
-	for _, filter := range []string{"", filterA} {
-		f.put("rows.a", 1)
-		at := f.caughtUp(filter)
-		f.put("rows.a", 2)
-		f.must(f.stream.DeleteMsg(t.Context(), f.count-1))
-		r := databasetest.Follow(t, f.source(filter), at)
-		if filter == "" {
-			if _, err := f.readAll(r); !errors.As(err, new(*connector.DataLost)) {
-				t.Errorf("without a filter: %v", err)
-			}
-		} else if r.Take(1); !strings.Contains(r.Warning, "deleted") {
-			t.Errorf("filter %q: got the warning %q", filter, r.Warning)
+	_, err := f.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "A", Mirror: &jetstream.StreamSource{Name: "ROWS", FilterSubject: "rows.a"}})
+	f.must(err)
+	s := f.source("")
+	s.stream = "A"
+	live := databasetest.Follow(t, s, nil)
+	empty := live.Position()
+	for _, subject := range "bbaba" {
+		f.put("rows."+string(subject), 1)
+	}
+	want := []string{`+{"n":3,"s":null}`, `+{"n":5,"s":null}`}
+	databasetest.Same(t, live.Take(2), want)
+	restarted := databasetest.Follow(t, s, empty)
+	if databasetest.Same(t, restarted.Take(2), want); live.Warning+restarted.Warning != "" {
+		t.Errorf("got the warnings %q and %q", live.Warning, restarted.Warning)
+	}
+}
+
+func TestALaterCreationTimeAloneIsNoLossBeforeNATS215(t *testing.T) {
+	at := position{Last: 3, started: true, Anchor: 3, AnchorTime: 20, Created: 10}
+	for _, c := range []struct {
+		version     string
+		first, last uint64
+		want        bool
+	}{{"2.14.5", 4, 3, false}, {"", 4, 3, false}, {"2.14.5", 1, 0, true}, {"2.14.5", 6, 5, true}, {"2.15.2", 4, 3, true}} {
+		info := jetstream.StreamInfo{Created: time.Unix(0, 30), State: jetstream.StreamState{FirstSeq: c.first, LastSeq: c.last}}
+		if info.Config.Metadata = map[string]string{"_nats.ver": c.version}; at.diverged(&info) != c.want {
+			t.Errorf("%+v: got %t", c, !c.want)
 		}
 	}
 }

@@ -51,12 +51,15 @@ var metadataField = connector.Field{Name: formatoptions.MetadataPrefix + connect
 	Doc: "The metadata to read into the column: subject, subject.N, sequence, timestamp or headers. In SQL, use METADATA FROM."}
 
 var sinkSpec = &messaging.SinkSpec{
-	Doc: "Publishes rows to a subject. If a JetStream stream stores the subject, each row is resent until the stream acknowledges it (at least once). Otherwise, only the current subscribers receive the row (at most once). A row that has an invalid subject or exceeds the size limit becomes a dead letter.",
+	Doc: "Publishes rows to a subject, exactly once if a JetStream stream allows it. Other streams receive each row at least once. Without a stream, only the current " +
+		"subscribers receive a row. A row that has an invalid subject or exceeds the size limit becomes a dead letter.",
 	Fields: slices.Concat(serverFields, []connector.Field{
 		{Name: "subject", Type: connector.Text, Role: connector.RoleLocation, Public: true, Required: true, Doc: "The subject to publish to."},
 		{Name: "route_by", Type: connector.Text, Role: connector.RoleSelection, Public: true, Doc: "A column whose value is appended to the subject after a dot."},
 		{Name: "wait_for_ack", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Whether to wait until a stream has stored each message. If true, the job fails if no stream stores the subject. By default, the sink waits for the streams that it can list when it connects."},
-		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Role: connector.RoleTuning, Default: database.AtLeastOnce, Doc: "The delivery guarantee.",
+		{Name: "mandatory", Type: connector.Flag, Role: connector.RoleTuning, Automatic: func(connector.Settings) bool { return true },
+			Doc: "Fails the job if no stream or subscriber receives a row. With route_by, the row becomes a dead letter instead. Enabled by default; set it to false to discard such rows."},
+		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "The delivery guarantee. The default is the strongest one that the server allows.",
 			Choices: []connector.Choice{{Name: database.AtLeastOnce, Doc: "rows are published immediately"}, {Name: exactlyOnce, Doc: "one task stores the rows in a stream when their checkpoint completes"}}},
 	}),
 	Open: openSink,

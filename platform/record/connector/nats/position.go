@@ -3,6 +3,7 @@ package nats
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -80,7 +81,18 @@ func (p *position) diverged(info *jetstream.StreamInfo) bool {
 	case p.AnchorTime != 0 && state.Msgs > 0 && state.FirstSeq <= p.Anchor:
 		return state.FirstTime.UnixNano() > p.AnchorTime
 	}
-	return p.Created != 0 && info.Created.UnixNano() > max(p.Created, p.AnchorTime)
+	return p.Created != 0 && recreated(info, max(p.Created, p.AnchorTime), info.State.FirstSeq == p.Last+1)
+}
+
+// recreated reports whether a stream was created after a time, in nanoseconds. Before version 2.15, NATS can assign a new creation
+// time to an existing stream. That is assumed if its sequence numbers continue exactly, or if it has an older message.
+func recreated(info *jetstream.StreamInfo, after int64, continues bool) bool {
+	if info.Created.UnixNano() <= after || info.State.Msgs > 0 && info.State.FirstTime.Before(info.Created) {
+		return false
+	}
+	var major, minor int
+	_, _ = fmt.Sscanf(info.Config.Metadata["_nats.ver"], "%d.%d", &major, &minor) // older servers do not report it
+	return !continues || major > 2 || minor >= 15
 }
 
 // lastReplaced reports whether the stream ends with another message that has the anchor's sequence number.

@@ -68,7 +68,7 @@ func (p *publication) search(ctx context.Context, filter string, after *uint64, 
 
 // checkEvidence reports whether the next message can be sent, given that the stream does not contain it.
 func (p *publication) checkEvidence(ctx context.Context, info *jetstream.StreamInfo, shared bool) (bool, error) {
-	replaced := info.Created.UnixNano() > p.created || info.State.LastSeq < p.sequence
+	replaced := recreated(info, p.created, p.sequence > 0 && info.State.LastSeq == p.sequence) || info.State.LastSeq < p.sequence
 	if !replaced {
 		if removed, err := p.mayBeRemoved(ctx, info, shared); !removed || err != nil {
 			return err == nil, err

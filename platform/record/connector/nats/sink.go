@@ -44,13 +44,15 @@ func openSink(spec connector.Spec, env connector.Env, v connector.Values) (strin
 			return nil, err
 		}
 		o := &outbox{server: &s, nc: nc, subject: subject, routed: v.Has("route_by"), detected: detected}
-		if !v.Flag("wait_for_ack") && detected == nil {
-			return o, nil
+		if v.Flag("mandatory") && !v.Flag("wait_for_ack") {
+			err = o.watchReceivers()
 		}
-		o.closed = nc.StatusChanged(nats.CLOSED)
-		o.js, err = jsdomain.New(nc)
+		if err == nil && (v.Flag("wait_for_ack") || detected != nil) {
+			o.closed = nc.StatusChanged(nats.CLOSED)
+			o.js, err = jsdomain.New(nc)
+		}
 		// A connection test publishes nothing, so it has to look the stream up. It may lack the permission for that.
-		if err == nil && !o.routed && connector.CallerOf(ctx).Once && o.uncaptured(ctx, subject) {
+		if err == nil && o.js != nil && !o.routed && connector.CallerOf(ctx).Once && o.uncaptured(ctx, subject) {
 			err = o.noStream(subject)
 		}
 		if err != nil {
@@ -68,10 +70,19 @@ type outbox struct {
 	js      jetstream.JetStream // nil unless messages must be stored
 	closed  <-chan nats.Status
 	subject string
-	routed  bool                     // subjects depend on rows
-	sent    []jetstream.PubAckFuture // nil for a message that no stream stores
+	routed  bool // subjects depend on rows
+	sent    []sentMessage
+
+	replies     chan *nats.Msg // nil unless messages must have a receiver
+	replyPrefix string
 
 	detected []string // see storedSubjects
+}
+
+// sentMessage is a message that has not been confirmed.
+type sentMessage struct {
+	subject string
+	ack     jetstream.PubAckFuture // nil if no stream stores it
 }
 
 func routedSubject(subject, key string) string {
@@ -105,24 +116,20 @@ func validateRoute(subject, key string) error {
 // Send publishes a message.
 func (o *outbox) Send(_ context.Context, key string, value []byte) error {
 	subject := routedSubject(o.subject, key)
-	if o.js == nil {
-		return o.explain(o.nc.Publish(subject, value))
-	}
-	if !o.expectsAck(subject) {
-		o.sent = append(o.sent, nil)
-		return o.explain(o.nc.Publish(subject, value))
+	if o.js == nil || !o.expectsAck(subject) {
+		return o.publish(subject, value)
 	}
 	// The client's own retries would reorder messages.
 	ack, err := o.js.PublishAsync(subject, value, jetstream.WithRetryAttempts(0))
 	if err == nil {
-		o.sent = append(o.sent, ack)
+		o.sent = append(o.sent, sentMessage{subject, ack})
 	}
 	return o.explain(err)
 }
 
 // Confirm waits until the server has received, or a stream has stored, all messages.
 func (o *outbox) Confirm(ctx context.Context) error {
-	if o.js == nil || slices.Contains(o.sent, nil) {
+	if o.js == nil || slices.ContainsFunc(o.sent, func(m sentMessage) bool { return m.ack == nil }) {
 		ctx, cancel := context.WithTimeout(ctx, connectFor)
 		defer cancel()
 		err := o.nc.FlushWithContext(ctx)
@@ -136,17 +143,20 @@ func (o *outbox) Confirm(ctx context.Context) error {
 	sent := o.sent
 	o.sent = nil
 	rejected := messaging.Rejections{}
-	for i, ack := range sent {
-		if ack == nil {
+	if err := o.rejectUnreceived(sent, rejected); err != nil {
+		return err
+	}
+	for i, m := range sent {
+		if m.ack == nil {
 			continue
 		}
 		select {
-		case <-ack.Ok():
-		case err := <-ack.Err():
+		case <-m.ack.Ok():
+		case err := <-m.ack.Err():
 			if o.detected != nil && errors.Is(err, jetstream.ErrInvalidJSAck) {
 				continue // a subscriber replied before the stream did
 			}
-			if err = o.classify(ctx, ack.Msg().Subject, err); !errors.Is(err, messaging.ErrBadMessage) {
+			if err = o.classify(ctx, m.subject, err); !errors.Is(err, messaging.ErrBadMessage) {
 				return err
 			}
 			rejected[i] = err

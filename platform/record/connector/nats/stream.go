@@ -31,7 +31,7 @@ type streamFeed struct {
 	consumer *consumer
 	end      *uint64 // the last sequence number to read; nil if there is none
 	opened   uint64  // the stream's last sequence number when the consumer was created
-	filtered bool    // the stream can contain messages that the consumer does not receive
+	filtered bool    // some sequence numbers belong to messages that the consumer does not receive
 	verify   bool    // the next delivery should be the anchor
 
 	state     *jetstream.StreamInfo
@@ -51,9 +51,12 @@ func (f *streamFeed) start(ctx context.Context) (err error) {
 		return err
 	}
 	f.filtered = s.subject != "" && s.subject != ">" && (!slices.Equal(f.state.Config.Subjects, []string{s.subject}) || len(f.state.Config.Sources) > 0)
+	if m := f.state.Config.Mirror; m != nil && (m.FilterSubject != "" || len(m.SubjectTransforms) > 0) {
+		f.filtered = true
+	}
 	s.sleepless.Store(!retainsUnread(f.state) || !s.sleep && !safeToSleep(&f.state.Config, f.filtered))
 	f.saved, f.covered, f.opened = f.at.Last, 0, f.state.State.LastSeq
-	if err := f.resume(); err != nil {
+	if err := f.resume(ctx); err != nil {
 		return err
 	}
 	if !s.bounded {
@@ -73,12 +76,12 @@ func (f *streamFeed) start(ctx context.Context) (err error) {
 }
 
 // resume compares the position with the stream, or selects the start position.
-func (f *streamFeed) resume() (err error) {
+func (f *streamFeed) resume(ctx context.Context) (err error) {
 	at, state := &f.at, &f.state.State
 	first := !at.started && at.Created == 0
 	if at.diverged(f.state) {
 		err = f.rewind()
-	} else if at.started && at.Last+1 < state.FirstSeq {
+	} else if at.started && f.passesFirst() {
 		err = f.lose(state.FirstSeq - 1)
 	}
 	if err != nil {
@@ -86,13 +89,14 @@ func (f *streamFeed) resume() (err error) {
 	}
 	if at.Created == 0 {
 		at.Existing = state.LastSeq
-	} else if f.filtered && at.Last < state.LastSeq && state.NumDeleted > at.Deleted {
-		f.warnOfDeletions()
+		at.Deleted = state.NumDeleted
+	} else if err := f.checkDeletions(ctx); err != nil {
+		return err
 	}
 	if first && f.source.latest || !at.started && state.Msgs == 0 {
 		at.started, at.Last, at.Anchor, at.AnchorTime = true, state.LastSeq, state.LastSeq, 0
 	}
-	at.Created, at.Deleted = f.state.Created.UnixNano(), state.NumDeleted
+	at.Created = f.state.Created.UnixNano()
 	return nil
 }
 

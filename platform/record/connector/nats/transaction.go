@@ -21,8 +21,11 @@ var directSink = messaging.Kind{Name: "nats", Sink: sinkSpec}.Connector().Sink
 
 func aboutSink(v connector.Values, columns *schema.Schema) (connector.SinkTraits, error) {
 	traits, err := directSink.About(v, columns)
-	if v.Text("delivery") == exactlyOnce { // several tasks would invalidate each other's conditions
+	switch delivery := v.Text("delivery"); { // several tasks would invalidate each other's conditions
+	case delivery == exactlyOnce:
 		traits.Guarantees, traits.Single = []connector.Guarantee{connector.ExactlyOnce}, true
+	case delivery == "" && (!v.Has("wait_for_ack") || v.Flag("wait_for_ack")):
+		traits.Guarantees, traits.SingleCommitter = []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce}, true
 	}
 	return traits, err
 }
@@ -31,7 +34,9 @@ func aboutSink(v connector.Values, columns *schema.Schema) (connector.SinkTraits
 type sink struct {
 	server server
 	// direct opens the writers of an at-least-once sink, which can still restore the transactions of an earlier revision.
-	direct     connector.Sink
+	direct connector.Sink
+	// strongest is set if the sink uses direct only if no stream allows exactly-once delivery.
+	strongest  bool
 	bucket     string
 	pattern    string // matches all subjects that the sink writes
 	newEncoder func() (format.Encoder, error)
@@ -52,7 +57,7 @@ func openStreamSink(ctx context.Context, env connector.Env, v connector.Values, 
 		return formats.NewEncoder(formatoptions.MessageFormat(v, columns), columns, formatoptions.Of(v))
 	}}
 	if v.Text("delivery") != exactlyOnce {
-		s.direct = direct
+		s.direct, s.strongest = direct, plan.Guarantee == connector.ExactlyOnce
 	}
 	if route >= 0 {
 		s.pattern += ".>"
@@ -70,7 +75,7 @@ func openStreamSink(ctx context.Context, env connector.Env, v connector.Values, 
 
 // Open implements connector.Sink.
 func (s *sink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
-	if s.direct != nil {
+	if s.direct != nil && !s.strongest {
 		return s.direct.Open(ctx, id)
 	}
 	encoder, err := s.newEncoder()
@@ -78,6 +83,9 @@ func (s *sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 		return nil, connector.InvalidConfig(err)
 	}
 	w := &writer{client: client{server: &s.server}, sink: s, id: id, encoder: encoder}
+	if s.strongest {
+		return s.openStrongest(ctx, w)
+	}
 	if err := w.persist(ctx, "open nats:"+s.pattern, func() error { return w.locate(ctx) }); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,129 @@
+package file
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"io"
+	"os"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// extent describes the part of a local file that a lane has read. A size of 0 means that the file is not checked.
+type extent struct {
+	size int64
+	// fingerprint is a hash of both ends of the part. It is 0 if reading cannot continue after the part.
+	fingerprint uint32
+}
+
+// A position stores the extents of older files as a log, in which a later entry replaces an earlier one:
+//
+//	| digest of the name (8) | size (8) | fingerprint (4) |
+const extentBytes = nameBytes + 12
+
+// fingerprintBytes is how much of each end is hashed.
+const fingerprintBytes = 64 << 10
+
+func (e extent) append(log []byte, digest uint64) []byte {
+	put := binary.LittleEndian
+	return put.AppendUint32(put.AppendUint64(put.AppendUint64(log, digest), uint64(e.size)), e.fingerprint)
+}
+
+// extents returns the extents of all files in a position, by the digests of their names.
+func (p *lanePosition) extents() map[uint64]extent {
+	all := make(map[uint64]extent, len(p.Extents)/extentBytes)
+	for i := 0; i < len(p.Extents); i += extentBytes {
+		all[digestAt(p.Extents, i)] = extent{int64(digestAt(p.Extents, i+nameBytes)), binary.LittleEndian.Uint32(p.Extents[i+nameBytes+8:])}
+	}
+	for _, f := range p.Recent {
+		all[f.digest()] = f.extent()
+	}
+	return all
+}
+
+// fingerprintOf returns the fingerprint of the first bytes of a file, or 0 if it cannot read them.
+func fingerprintOf(f io.ReaderAt, size int64) uint32 {
+	n := min(size, fingerprintBytes)
+	ends := make([]byte, 2*n)
+	_, headErr := f.ReadAt(ends[:n], 0)
+	if _, err := f.ReadAt(ends[n:], size-n); err != nil || headErr != nil {
+		return 0
+	}
+	return uint32(xxhash.Sum64(ends)) | 1
+}
+
+// endsRecord reports whether text that ends with a byte has no unfinished record.
+func (c *SourceConfig) endsRecord(last byte) bool {
+	return last == '\n' || last == '\r' || c.Text.Format != "csv" && c.Text.Format != "raw" && (last == '}' || last == ']')
+}
+
+// endsInLine reports whether a local file is uncompressed text whose last line is unfinished.
+func (c *SourceConfig) endsInLine(name string, size int64) bool {
+	if c.Bucket != nil || c.Rows != nil {
+		return false
+	}
+	f, err := c.Files.Open(name)
+	if err != nil {
+		return false // the reader reports the error
+	}
+	defer f.Close()
+	head, last := make([]byte, len(zstdMagic)), []byte{0}
+	_, _ = f.ReadAt(head, 0) // the file can be shorter
+	_, _ = f.ReadAt(last, size-1)
+	return !bytes.HasPrefix(head, gzipMagic) && !bytes.Equal(head, zstdMagic) && last[0] != 0 && !c.endsRecord(last[0]) // UTF-16 ends with 0
+}
+
+// The reasons why a file cannot be continued. They follow the file's name in a message.
+var (
+	errRewritten = errors.New("was changed or replaced after it was read; only uncompressed text files can grow, so give other files new names")
+	errLineGrew  = errors.New("continues a line that was already read as a row, so that row was truncated; write whole lines, " +
+		"or write the file under a name that starts with a dot and then rename it")
+)
+
+// continuation returns the position of the bytes that were appended to a file. lines is the number of lines in the extent, or 0.
+func (c *SourceConfig) continuation(f *os.File, read extent, lines int64) (position, error) {
+	around := make([]byte, 3)
+	n, err := f.ReadAt(around, read.size-1)
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return position{}, err
+	case n < 2 || read.fingerprint == 0 || fingerprintOf(f, read.size) != read.fingerprint:
+		return position{}, errRewritten
+	}
+	at := position{read.size, lines}
+	switch last, next := around[0], around[1:n]; { // skip the rest of the last line's terminator
+	case last == '\n':
+	case bytes.HasPrefix(next, []byte("\r\n")):
+		at.Offset += 2
+	case next[0] == '\n', next[0] == '\r' && last != '\r':
+		at.Offset++
+	case !c.endsRecord(last):
+		return position{}, errLineGrew
+	}
+	if lines > 0 {
+		return at, nil
+	}
+	_, err = io.Copy((*lineCounter)(&at.Line), io.NewSectionReader(f, 0, at.Offset))
+	return at, err
+}
+
+// lineCounter counts the lines that are written to it.
+type lineCounter int64
+
+// Write implements io.Writer.
+func (c *lineCounter) Write(p []byte) (int, error) {
+	*c += lineCounter(bytes.Count(p, []byte{'\n'}))
+	return len(p), nil
+}
+
+// filePrefix is a file without the bytes that were appended after it was listed, which can end within a line.
+type filePrefix struct {
+	*io.SectionReader
+	file diskFile
+}
+
+// Close implements io.Closer.
+func (f filePrefix) Close() error { return f.file.Close() }
+
+func (f filePrefix) size() (int64, error) { return f.file.size() }
