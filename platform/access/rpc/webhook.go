@@ -54,6 +54,10 @@ func (h *httpAPI) storeWebhook(w http.ResponseWriter, r *http.Request) (duplicat
 	if err != nil {
 		return false, h.Gate.reject(r.RemoteAddr, r.URL.Path, problem.Refuse(auth.ErrUnauthenticated, "%w", err))
 	}
+	if event, wrapped := key.Unwrap(body); wrapped {
+		body = event
+		r.Header.Set("Content-Type", "application/json")
+	}
 	topic := t.Scope.Publish[0]
 	receipt, err := h.Topics.PublishOnce(r.Context(), t.Namespace, topic, requestRecord(r, nil, body), t.ID+"/"+id)
 	if h.Audit != nil {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,12 +36,44 @@ func Parse(expression, zone string) (*Schedule, error) {
 	if len(fields) != 6 || len(expression) > MaxExpressionBytes || slices.ContainsFunc(fields, func(f string) bool { return f[0] == ',' }) {
 		return nil, fmt.Errorf("invalid cron expression %.100q: expected [second] minute hour day month weekday", expression)
 	}
+	days, weekdays := fields[3], fields[5]
+	fields[5] = withSundayAsZero(weekdays)
 	wall, err := parser.Parse("TZ=UTC " + strings.Join(fields, " "))
 	if err != nil {
 		return nil, fmt.Errorf("invalid cron expression %q: %w", expression, err)
 	}
+	if spec, ok := wall.(*crontab.SpecSchedule); ok && (days[0] == '*' || weekdays[0] == '*') {
+		spec.Dom |= wildcardBit
+	}
 	return &Schedule{wall, location, fields[2] == "*"}, nil
 }
+
+// wildcardBit makes the library require both the day and the weekday instead of either. Vixie cron does that if one of them starts
+// with an asterisk, even with a step.
+const wildcardBit = 1 << 63
+
+// withSundayAsZero rewrites the items of a weekday field that end with 7, which the library rejects.
+func withSundayAsZero(field string) string {
+	items := strings.Split(field, ",")
+	for i, item := range items {
+		span, step, _ := strings.Cut(item, "/")
+		first, isRange := strings.CutSuffix(span, "-7")
+		from := slices.Index(weekdayNames, strings.ToLower(first)) % 7
+		every, err := strconv.Atoi(cmp.Or(step, "1"))
+		switch {
+		case err != nil || every < 1:
+		case first == "7":
+			items[i] = "0"
+		case isRange && from >= 0:
+			if items[i] = fmt.Sprintf("%d-6/%d", from, every); (7-from)%every == 0 {
+				items[i] += ",0"
+			}
+		}
+	}
+	return strings.Join(items, ",")
+}
+
+var weekdayNames = strings.Fields("0 1 2 3 4 5 6 sun mon tue wed thu fri sat")
 
 var parser = crontab.NewParser(crontab.Second | crontab.Minute | crontab.Hour | crontab.Dom | crontab.Month | crontab.Dow)
 

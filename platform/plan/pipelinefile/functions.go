@@ -12,14 +12,15 @@ import (
 func (r *reader) functions(n *yaml.Node) *pipelinespec.Functions {
 	f := &pipelinespec.Functions{Pos: posOf(n)}
 	r.fields(n, "functions", table{
-		"modules":            func(n *yaml.Node) { f.Modules = r.texts(n) },
-		"types":              func(n *yaml.Node) { f.Types = r.texts(n) },
-		"parallelism":        func(n *yaml.Node) { f.Parallelism = r.count(n, 1, 256) },
-		"errors":             func(n *yaml.Node) { f.Errors = r.policy(n) },
-		"call_timeout":       func(n *yaml.Node) { f.CallTimeout = r.duration(n) },
-		"workflow_retention": func(n *yaml.Node) { f.WorkflowRetention = r.duration(n) },
-		"memory_mib":         func(n *yaml.Node) { f.MemoryMiB = r.count(n, 1, 1024) },
-		"config":             func(n *yaml.Node) { f.Config = r.typeConfigs(n) },
+		"modules":             func(n *yaml.Node) { f.Modules = r.texts(n) },
+		"types":               func(n *yaml.Node) { f.Types = r.texts(n) },
+		"parallelism":         func(n *yaml.Node) { f.Parallelism = r.count(n, 1, 256) },
+		"errors":              func(n *yaml.Node) { f.Errors = r.policy(n) },
+		"call_timeout":        func(n *yaml.Node) { f.CallTimeout = r.duration(n) },
+		"workflow_retention":  func(n *yaml.Node) { f.WorkflowRetention = r.duration(n) },
+		"memory_mib":          func(n *yaml.Node) { f.MemoryMiB = r.count(n, 1, 1024) },
+		"wait_for_checkpoint": func(n *yaml.Node) { f.HTTP.SendUncommitted = !r.flag(n) },
+		"config":              func(n *yaml.Node) { f.Config = r.typeConfigs(n) },
 		"ingress": func(n *yaml.Node) {
 			r.list(n, "ingress", func(n *yaml.Node) { f.Ingress = append(f.Ingress, r.ingress(n)) })
 		},
@@ -48,7 +49,7 @@ func (r *reader) remote(n *yaml.Node) pipelinespec.Remote {
 		"endpoint":            func(n *yaml.Node) { out.Endpoint = r.text(n) },
 		"path":                func(n *yaml.Node) { out.Path = r.text(n) },
 		"module":              func(n *yaml.Node) { out.Module = r.text(n) },
-		"wait_for_checkpoint": func(n *yaml.Node) { out.WaitForCheckpoint = r.flag(n) },
+		"wait_for_checkpoint": func(n *yaml.Node) { out.WaitForCheckpoint = new(r.flag(n)) },
 		"max_batch":           func(n *yaml.Node) { out.MaxBatch = r.count(n, 1, 100_000) },
 		"max_in_flight":       func(n *yaml.Node) { out.MaxInFlight = r.count(n, 1, 4096) },
 		"call_timeout":        func(n *yaml.Node) { out.CallTimeout = r.duration(n) },

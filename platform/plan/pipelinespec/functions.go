@@ -42,9 +42,9 @@ type Remote struct {
 	// Endpoint names an endpoint of the pipeline, which replaces URL and TLS. Path is appended to its URL.
 	Endpoint Text `json:"Endpoint,omitzero"`
 	Path     Text `json:"Path,omitzero"`
-	// WaitForCheckpoint delays each HTTP request until a checkpoint has stored its batch.
-	WaitForCheckpoint bool `json:"WaitForCheckpoint,omitzero"`
-	GRPC              bool `json:"GRPC,omitzero"`
+	// WaitForCheckpoint delays each HTTP request until a checkpoint has stored its batch. Nil selects the endpoint's setting, or true.
+	WaitForCheckpoint *bool `json:"WaitForCheckpoint,omitzero"`
+	GRPC              bool  `json:"GRPC,omitzero"`
 }
 
 // ClientTLS holds the TLS settings of a client, including the paths of its certificate files.
@@ -60,6 +60,8 @@ type ClientTLS struct {
 type HTTP struct {
 	Allow       []Text `json:"Allow"`
 	MaxInFlight int    `json:"MaxInFlight"` // concurrent requests per task; 0 selects the default
+	// SendUncommitted sends requests with side effects before a checkpoint has stored them.
+	SendUncommitted bool `json:"SendUncommitted,omitzero"`
 }
 
 // TypeConfig is the configuration that a module receives for one function type.

@@ -170,7 +170,8 @@ func (b *stageBuilder) remoteConfig(h *home) remote.Config {
 
 func (b *stageBuilder) placeOf(r *pipelinespec.Remote) remote.Place {
 	if r.Module.Value == "" {
-		return remote.Place{Endpoint: b.app.endpointOf(r), MaxBatch: r.MaxBatch, MaxInFlight: r.MaxInFlight, WaitForCheckpoint: r.WaitForCheckpoint}
+		waits := cmp.Or(r.WaitForCheckpoint, new(!b.app.remoteEndpoints[r.Endpoint.Value].SendUncommitted))
+		return remote.Place{Endpoint: b.app.endpointOf(r), MaxBatch: r.MaxBatch, MaxInFlight: r.MaxInFlight, WaitForCheckpoint: *waits}
 	}
 	m, _ := b.world.Module(ModuleName(r.Module.Value)) // it was there when the file was checked
 	b.uses(m)
@@ -184,7 +185,7 @@ func (b *stageBuilder) http() {
 	if len(b.asks) == 0 {
 		return
 	}
-	config := fetch.Config{MaxInFlight: b.app.HTTP.MaxInFlight}
+	config := fetch.Config{MaxInFlight: b.app.HTTP.MaxInFlight, SendUncommitted: b.app.HTTP.SendUncommitted}
 	for _, server := range b.app.HTTP.Allow {
 		config.Allow = append(config.Allow, server.Value)
 	}

@@ -2,6 +2,7 @@
 package webhook
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base64"
@@ -10,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,6 +31,7 @@ const (
 // Key is a signing secret in one style.
 type Key struct {
 	secret []byte
+	forms  bool // the sender can wrap an event in a form
 	verify func(Key, http.Header, []byte, time.Time) ([]byte, error)
 }
 
@@ -44,7 +47,7 @@ func NewKey(style, secret string) (Key, error) {
 		}
 		k.secret, k.verify = decoded, Key.verifyStandard
 	case "github":
-		k.verify = Key.verifyGitHub
+		k.verify, k.forms = Key.verifyGitHub, true
 	case "stripe":
 		k.verify = Key.verifyStripe
 	default:
@@ -65,6 +68,19 @@ func (k Key) Verify(header http.Header, body []byte, now time.Time) (id string, 
 	}
 	sum := sha256.Sum256(identity)
 	return hex.EncodeToString(sum[:]), nil
+}
+
+// Unwrap returns the JSON event in GitHub's form encoding, and whether the body is such a form. It ignores the content type, which is
+// not signed.
+func (k Key) Unwrap(body []byte) (event []byte, wrapped bool) {
+	if !k.forms || !bytes.HasPrefix(body, []byte("payload=")) {
+		return body, false
+	}
+	form, err := url.ParseQuery(string(body))
+	if err != nil {
+		return body, false
+	}
+	return []byte(form.Get("payload")), true
 }
 
 // Sign sets the headers of Standard Webhooks.

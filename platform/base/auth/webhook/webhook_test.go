@@ -59,3 +59,13 @@ func FuzzSignatureHeaders(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyGitHubsFormsAreUnwrapped(t *testing.T) {
+	const form = "payload=%7B%22a%22%3A%22b+c%2B%22%7D"
+	for _, c := range [][3]string{{"github", form, `{"a":"b c+"}`}, {"github", `{"a":"%7B"}`, `{"a":"%7B"}`}, {"stripe", form, form}} {
+		key, err := NewKey(c[0], "secret")
+		if got, _ := key.Unwrap([]byte(c[1])); err != nil || string(got) != c[2] {
+			t.Errorf("%s, %s: got %s, %v", c[0], c[1], got, err)
+		}
+	}
+}

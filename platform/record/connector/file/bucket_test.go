@@ -2,8 +2,10 @@ package file
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -321,6 +323,38 @@ func TestAPathSelectsAFileADirectoryOrAPattern(t *testing.T) {
 			if s.has(name) {
 				t.Errorf("%q has %q", c.path, name)
 			}
+		}
+	}
+}
+
+func TestABucketWithoutConditionalWritesOrMarks(t *testing.T) {
+	for _, deniesMarks := range []bool{false, true} {
+		server := s3test.New(t)
+		server.Inject(func(request s3test.Request) s3test.Fault {
+			return func(w http.ResponseWriter, r *http.Request, serve http.Handler) {
+				switch {
+				case deniesMarks && strings.HasPrefix(request.Key, markDirectory):
+					w.WriteHeader(http.StatusForbidden)
+				case r.Header.Get("If-None-Match")+r.Header.Get("If-Match") != "": // as Backblaze B2 does
+					w.WriteHeader(http.StatusNotImplemented)
+				default:
+					serve.ServeHTTP(w, r)
+				}
+			}
+		})
+		files := filesOf(t, server, s3test.Secret, nil)
+		s := sinkOf(t, SinkConfig{Bucket: files, RollBytes: 1, RequireMarks: true})
+		w := openWriter(t, s)
+		writeRows(t, w, 0, 3)
+		txn, err := w.Prepare(t.Context(), 7)
+		err = errors.Join(err, s.Publish(t.Context(), txn), s.Publish(t.Context(), txn))
+		if (err != nil) != deniesMarks || errors.Is(err, connector.ErrPermanent) != deniesMarks {
+			t.Errorf("marks denied: %t; got %v", deniesMarks, err)
+		}
+		text, err := files.Stat(t.Context(), s.finalName(txn.Writer, 7))
+		marks, _ := s.ReadMarks(t.Context(), txn.Writer)
+		if err != nil || text.SizeBytes != int64(len(jsonLines(0, 3))) || !deniesMarks && (len(marks) != 1 || marks[0].Checkpoint != 7) {
+			t.Errorf("marks denied: %t; got %+v, %v and the marks %v", deniesMarks, text, err, marks)
 		}
 	}
 }

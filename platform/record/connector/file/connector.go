@@ -201,12 +201,14 @@ var sinkSpec = connector.Spec{
 	Kind: "file sink",
 	Doc: "Writes files to a directory, where each file appears atomically, or appends to a single file or standard output. The sink records " +
 		"its last checkpoint, and fails with data_lost if the directory is rolled back. It uses an extended attribute of a local or HDFS directory, " +
-		"and an object under `_weir_marks/` in a bucket. If it is not allowed to, it keeps writing and logs that it cannot check.",
+		"and an object under `_weir_marks/` in a bucket.",
 	Fields: slices.Concat([]connector.Field{
 		{Name: "path", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The output directory: a path that ends with /, a file:// URI, a bucket prefix " +
 			"(s3://BUCKET/out/) or an HDFS directory (hdfs://NAMENODE/out/). You can also specify a single local file, or a hyphen (-) for standard output. " +
 			"Standard output is at-least-once, which a pipeline file must declare with guarantee: at_least_once.", Required: true},
 		database.DeliveryField,
+		{Name: "require_marks", Type: connector.Flag, Role: connector.RoleTuning, Automatic: writesToBucket,
+			Doc: "Fails the job if a bucket rejects the sink's marks, instead of logging that a rollback would not be detected. In SQL, enabled automatically."},
 		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The file format. By default, it is inferred from the file extension. If that is not possible, json is used.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.TableFormats)},
 		formatoptions.SchemaField,
 		{Name: "header", Type: connector.Text, Role: connector.RoleEncoding, Doc: "Whether CSV files start with a header line.", Default: "yes", Choices: yesNo},
@@ -218,6 +220,11 @@ var sinkSpec = connector.Spec{
 		{Name: "success_file_delay", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration, Role: connector.RoleTuning,
 			Doc: "How long the sink waits after the last row for a directory before it writes an empty _SUCCESS file to that directory. When the input ends, the sink writes this file to every directory. If this option is set, the sink runs as a single task. By default, no _SUCCESS files are written."},
 	}, bucketoptions.Fields, hdfsFields, formatoptions.WriteFields, []connector.Field{writeExactStrings}),
+}
+
+func writesToBucket(s connector.Settings) bool {
+	_, _, remote := bucketoptions.Split(s.Text("path"))
+	return remote
 }
 
 // checkTable rejects the options that do not apply to formats with an embedded schema.
@@ -303,7 +310,7 @@ func openSink(_ context.Context, env connector.Env, v connector.Values, rows *sc
 	cfg := SinkConfig{
 		Files: env.Files, Bucket: place, Compression: Compression(v.Text("compression")), SuccessAfter: v.Duration("success_file_delay"),
 		Path: path, Schema: rows, Rows: all, Partition: partition, Guarantee: plan.Guarantee, Stdout: env.Stdout, Log: env.Log, Suffix: "." + name, Quoted: name == "csv",
-		RollBytes: int(v.Number("roll_bytes")), RollAfter: v.Duration("roll_interval"), ExactStrings: v.Flag(formatoptions.ExactStrings),
+		RollBytes: int(v.Number("roll_bytes")), RollAfter: v.Duration("roll_interval"), ExactStrings: v.Flag(formatoptions.ExactStrings), RequireMarks: v.Flag("require_marks"),
 		NewEncoder: func() (format.Encoder, error) { return formats.NewEncoder(name, rows, options) },
 	}
 	if name == "json" || formats.TellsChanges(name) {

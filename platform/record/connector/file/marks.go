@@ -33,7 +33,7 @@ func (s *Sink) markStore() markStore {
 	}
 	switch remote := s.cfg.Bucket.(type) {
 	case *bucket.Files:
-		return objectMarks{remote, s.cfg.Path}
+		return objectMarks{remote, s.cfg.Path, s.cfg.RequireMarks}
 	case attributeStore:
 		return attributeMarks{remote, s.cfg.Path}
 	}
@@ -133,6 +133,10 @@ func (s *Sink) checkMark(ctx context.Context, m connector.Mark) error {
 // leaveMark records that a transaction is published.
 func (s *Sink) leaveMark(ctx context.Context, t *connector.Transaction) error {
 	err := s.markStore().raise(ctx, t.Writer, t.Checkpoint)
+	if _, inBucket := s.cfg.Bucket.(*bucket.Files); inBucket && s.cfg.RequireMarks && errors.Is(err, errors.ErrUnsupported) {
+		return fmt.Errorf("%w: cannot store the mark that reveals a rollback; allow reads and writes under %s, or set require_marks to false: %w",
+			connector.ErrPermanent, s.cfg.Bucket.Root()+markDirectory, err)
+	}
 	if err == nil {
 		s.unmarked.Delete(t.Writer)
 	} else if errors.Is(err, errors.ErrUnsupported) {

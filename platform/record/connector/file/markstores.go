@@ -21,8 +21,9 @@ var errNoPlaceForMarks = fmt.Errorf("the sink writes to the root of the bucket, 
 
 // objectMarks stores each mark in an object outside the sink's directory, because a bucket has no attributes.
 type objectMarks struct {
-	files *bucket.Files
-	dir   string
+	files  *bucket.Files
+	dir    string
+	atRoot bool // marks are stored even if dir is the root
 }
 
 func (o objectMarks) key(w connector.WriterID) string {
@@ -30,14 +31,14 @@ func (o objectMarks) key(w connector.WriterID) string {
 }
 
 func (o objectMarks) read(ctx context.Context, w connector.WriterID) (uint64, error) {
-	if o.dir == "" {
+	if o.dir == "" && !o.atRoot {
 		return 0, errNoPlaceForMarks
 	}
 	return o.files.Counter(ctx, o.key(w))
 }
 
 func (o objectMarks) raise(ctx context.Context, w connector.WriterID, checkpoint uint64) error {
-	if o.dir == "" {
+	if o.dir == "" && !o.atRoot {
 		return errNoPlaceForMarks
 	}
 	return o.files.RaiseCounter(ctx, o.key(w), checkpoint)

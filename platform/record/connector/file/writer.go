@@ -285,8 +285,12 @@ func (s *Sink) upload(ctx context.Context, name string, chunks [][]byte) error {
 		content = bytes.Join(chunks, nil)
 	}
 	retry, told := backoff.Policy{Initial: firstPause, Max: longestPause, Timeout: uploadFor}.Start(), false
+	create := s.cfg.Bucket.Create
+	if files, ok := s.cfg.Bucket.(*bucket.Files); ok {
+		create = files.CreateUnique
+	}
 	for {
-		err := s.cfg.Bucket.Create(ctx, s.cfg.Path+name, content)
+		err := create(ctx, s.cfg.Path+name, content)
 		if err == nil || errors.Is(err, blob.ErrExists) {
 			if told {
 				connector.ReportRetry(ctx, "")

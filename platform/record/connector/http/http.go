@@ -44,7 +44,7 @@ var spec = connector.Spec{
 	Doc: "Sends rows in batches, collecting the next batch while the previous request is in flight. A request is retried with the same Idempotency-Key " +
 		"header if the server is unreachable or responds with 408, 425, 429 or 5xx. If a batch is rejected with 400, 409, 413 or 422, the sink " +
 		"splits it until the offending rows are isolated. Those rows become dead letters. Any other error status fails the job. After a restart, " +
-		"requests may be repeated. With wait_for_checkpoint, they have the same rows and Idempotency-Key.",
+		"requests may be repeated, with the same rows and Idempotency-Key.",
 	Fields: append([]connector.Field{
 		{Name: "url", Type: connector.Text, Role: connector.RoleAddress, Required: true, Doc: "The URL to send requests to."},
 		{Name: "method", Type: connector.Text, Role: connector.RoleTuning, Default: http.MethodPost, Doc: "The HTTP method.",
@@ -58,8 +58,8 @@ var spec = connector.Spec{
 		{Name: "batch_size", Type: connector.Size, Role: connector.RoleTuning, Default: "1MiB", Doc: "The maximum size of a request. A larger row is sent in a separate request."},
 		{Name: "timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "10s", Doc: "The response timeout."},
 		{Name: "retry_timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How long to retry a request. After this time, the job restarts and keeps retrying."},
-		{Name: connector.WaitForCheckpoint, Type: connector.Flag, Role: connector.RoleTuning, Doc: "Sends rows only after a checkpoint has stored them. " +
-			"The default is true, unless the pipeline has a fixed checkpoint interval."},
+		{Name: connector.WaitForCheckpoint, Type: connector.Flag, Role: connector.RoleTuning, Default: "true", Doc: "Sends rows only after a checkpoint has stored them. " +
+			"Set it to false for the lowest latency, if repeated rows are harmless."},
 		formatoptions.NonFiniteField,
 	}, SecurityFields...),
 }
@@ -69,7 +69,7 @@ const maxSize = 64 << 20
 
 func about(v connector.Values, _ *schema.Schema) (connector.SinkTraits, error) {
 	traits := connector.SinkTraits{Takes: []connector.Mode{connector.Append}, Guarantees: []connector.Guarantee{connector.AtLeastOnce}}
-	traits.WaitsForCheckpoint, traits.MayWaitForCheckpoint = v.Flag(connector.WaitForCheckpoint), !v.Has(connector.WaitForCheckpoint)
+	traits.WaitsForCheckpoint = v.Flag(connector.WaitForCheckpoint)
 	if n := v.Number("batch_rows"); n < 1 {
 		return traits, spec.Fault("batch_rows", "must be at least 1")
 	}

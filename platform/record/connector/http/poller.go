@@ -19,7 +19,13 @@ import (
 
 const (
 	digestBytes = 8
-	maxSeenRows = 16384 // in a checkpoint
+	maxSeenRows = 16384 // in a checkpoint, if the URL has a cursor
+)
+
+// The positions of a URL without a cursor, which tell whether it returns arrays.
+const (
+	placeList = "list"
+	placeRow  = "row"
 )
 
 func digestOf(data []byte) [digestBytes]byte {
@@ -30,14 +36,13 @@ func digestOf(data []byte) [digestBytes]byte {
 // poller requests a URL repeatedly.
 type poller struct {
 	*asker
-	place    string
+	place    string // the cursor. Without one, placeList or placeRow
 	tag      string // of the last response
 	asked    time.Time
 	answer   []json.RawMessage
 	next     int
 	reserved reservation
-	// If the URL has a cursor, seen contains the digests of the received rows of the last response that had any.
-	// Otherwise it is the result of Seen before the connection was opened.
+	// seen contains the digests of the received rows of the last response. With a cursor, empty responses do not count.
 	seen []byte
 	// lacking is the field on the path to the list that the last response lacked. Some servers omit empty lists.
 	lacking string
@@ -59,18 +64,18 @@ func (p *poller) Receive(ctx context.Context) (messaging.Message, error) {
 	}
 	item := p.answer[p.next]
 	p.next++
-	m := messaging.Message{Record: format.Record{Value: item, TimeMicros: p.asked.UnixMicro()}}
 	if strings.Contains(p.url, placeholder) {
 		if value, ok := member(item, p.after); ok {
 			p.place = value
 		}
-		digest := digestOf(item)
-		m.Place, p.seen = p.place, append(p.seen, digest[:]...)
-	} else if p.next == len(p.answer) { // the whole response has been delivered
-		m.Place = p.place
 	}
-	return m, nil
+	digest := digestOf(item)
+	p.seen = append(p.seen, digest[:]...)
+	return messaging.Message{Record: format.Record{Value: item, TimeMicros: p.asked.UnixMicro()}}, nil
 }
+
+// Place implements messaging.PositionReporter.
+func (p *poller) Place() string { return p.place }
 
 func (p *poller) poll(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
@@ -96,25 +101,50 @@ func (p *poller) poll(ctx context.Context) error {
 	if len(bytes.TrimSpace(body)) == 0 { // like 204, it must not make the next response look changed
 		return nil
 	}
-	if !follows {
-		sum := digestOf(body)
-		digest := hex.EncodeToString(sum[:])
-		if digest == p.place {
-			return nil
+	switch p.answer, p.next = p.split(body), 0; {
+	case !follows:
+		p.adoptDigest(body)
+		p.keepDifference()
+	case len(p.answer) > 0:
+		return p.keepNewRows()
+	}
+	return nil
+}
+
+// adoptDigest converts a position that contains the digest of a whole response, or that digest and a number of rows.
+func (p *poller) adoptDigest(body []byte) {
+	if p.place == placeList || p.place == placeRow {
+		return
+	}
+	sum, read := digestOf(body), 0
+	digest := hex.EncodeToString(sum[:])
+	if count, partly := bytes.CutPrefix(p.seen, []byte(digest)); digest == p.place {
+		read = len(p.answer)
+	} else if partly && len(count) == 4 {
+		read = min(int(binary.BigEndian.Uint32(count)), len(p.answer))
+	}
+	p.place, p.seen = placeRow, nil
+	for _, row := range p.answer[:read] {
+		digest := digestOf(row)
+		p.seen = append(p.seen, digest[:]...)
+	}
+}
+
+// keepDifference removes as many copies of each row as the previous response contained.
+func (p *poller) keepDifference() {
+	switch {
+	case p.listed:
+		p.place = placeList
+	case len(p.answer) == 0:
+		return
+	case p.place == placeList: // an error page, which must not replace the previous rows
+		if digest := digestOf(p.answer[0]); bytes.HasSuffix(p.seen, digest[:]) {
+			p.answer = nil
 		}
-		p.place = digest
+		p.seen = slices.Clip(p.seen)
+		return
 	}
-	p.answer, p.next = p.split(body), 0
-	if !follows {
-		if count, same := bytes.CutPrefix(p.seen, []byte(p.place)); same && len(count) == 4 {
-			p.next = min(int(binary.BigEndian.Uint32(count)), len(p.answer))
-		}
-		p.seen = nil
-	}
-	if !follows || len(p.answer) == 0 {
-		return nil
-	}
-	return p.keepNewRows()
+	p.removeSeen(true)
 }
 
 // keepNewRows removes the rows that the previous response also contained. Many servers include the row at the cursor.
@@ -128,26 +158,34 @@ func (p *poller) keepNewRows() error {
 		p.seen = slices.Clip(bytes.TrimSuffix(p.Seen(), digest[:])) // a repeated page is recorded once
 		return nil
 	}
-	previous := make(map[[digestBytes]byte]bool, len(p.seen)/digestBytes)
+	p.removeSeen(false)
+	return nil
+}
+
+// removeSeen removes the rows that were received before from the response, and forgets the other earlier rows. If counted is set, each
+// earlier row accounts for one copy.
+func (p *poller) removeSeen(counted bool) {
+	previous := make(map[[digestBytes]byte]int, len(p.seen)/digestBytes)
 	for rest := p.seen; len(rest) >= digestBytes; rest = rest[digestBytes:] {
-		previous[[digestBytes]byte(rest)] = true
+		previous[[digestBytes]byte(rest)]++
 	}
 	p.seen = nil
 	p.answer = slices.DeleteFunc(p.answer, func(row json.RawMessage) bool {
 		digest := digestOf(row)
-		if previous[digest] {
-			p.seen = append(p.seen, digest[:]...)
+		if previous[digest] == 0 {
+			return false
 		}
-		return previous[digest]
+		if p.seen = append(p.seen, digest[:]...); counted {
+			previous[digest]--
+		}
+		return true
 	})
-	return nil
 }
 
-// Seen implements messaging.Deduplicator. Without a cursor, it returns the digest of a partly read response and the number
-// of rows that have been read.
+// Seen implements messaging.Deduplicator.
 func (p *poller) Seen() []byte {
-	if !strings.Contains(p.url, placeholder) && p.Waits() {
-		return binary.BigEndian.AppendUint32([]byte(p.place), uint32(p.next))
+	if !strings.Contains(p.url, placeholder) {
+		return slices.Clip(p.seen)
 	}
 	return slices.Clip(p.seen[max(0, len(p.seen)-maxSeenRows*digestBytes):])
 }

@@ -18,9 +18,9 @@ import (
 // sourceSpec is the source's spec without the format options.
 var sourceSpec = messaging.SourceSpec{
 	Doc: "Reads server-sent events, or polls a URL. If the server supports Last-Event-ID, each event is read exactly once. When the source polls, a response that is a JSON array produces one " +
-		"row per element, and any other response produces a single row. An unchanged response produces no rows, and a changed one produces all of its rows. To fetch only new rows, put {after} " +
-		"in the URL. This placeholder is replaced by the value of a field in the last row that was read. With {after}, rows that were also in the previous response are skipped. " +
-		"After a restart or a failed request, this applies to the last 16,384 rows of that response.",
+		"row per element, and any other response produces a single row. Rows that were also in the previous response are skipped. To fetch only new rows, put {after} " +
+		"in the URL. This placeholder is replaced by the value of a field in the last row that was read. " +
+		"With {after}, a restart or a failed request skips only the last 16,384 rows of the previous response.",
 	Fields: append([]connector.Field{
 		{Name: "url", Type: connector.Text, Role: connector.RoleSelection, Required: true, Doc: "The URL to read, such as https://example.com/orders?after={after}."},
 		{Name: "poll_interval", Type: connector.Duration, Role: connector.RoleProgress, Doc: "The polling interval. If omitted, the source reads server-sent events (text/event-stream)."},

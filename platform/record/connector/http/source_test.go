@@ -231,3 +231,25 @@ func TestPollingRepeatsNoRowAfterARestartOrAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestPollingWithoutACursorEmitsTheDifference(t *testing.T) {
+	responses := []string{`[{"n":1},{"n":2}]`, `[{"n":1},{"n":2},{"n":3}]`, `{"n":9}`, `{"n":9}`, `[{"n":3},{"n":2},{"n":3}]`, `[]`, `[{"n":2}]`}
+	var requests atomic.Int32
+	url := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, responses[min(int(requests.Add(1)), len(responses))-1])
+	}))
+	s, err := sourceOf(t, `"url":"`+url+`","poll_interval":"100ms"`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var at connector.Position
+	for _, numbers := range []string{"12", "3", "9", "3", "2"} {
+		var want []string
+		for _, n := range numbers {
+			want = append(want, fmt.Sprintf(`+{"n":%c,"s":null}`, n))
+		}
+		f := databasetest.Follow(t, s, at)
+		databasetest.Same(t, f.Take(len(want)), want)
+		at = f.Position()
+	}
+}

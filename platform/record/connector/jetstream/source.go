@@ -66,6 +66,8 @@ type SourceConfig struct {
 	Projector connector.Projector
 	// NewKeys is set if a record can replace an earlier one.
 	NewKeys func() RecordKeys
+	// Retracts is set for a changelog without a key. It requires even the records that were compacted before it started.
+	Retracts bool
 
 	producers *producers // shared by the shards and the backfilled prefix
 }

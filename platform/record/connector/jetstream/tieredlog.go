@@ -198,7 +198,9 @@ func (r *reader) passArchived(a *topicarchive.Archive, from, to uint64) error {
 		r.last = max(r.last, a.Compaction.Through)
 	}
 	lost := r.cfg.Topic.archiveLoss(a, r.partition, from, to, r.base)
-	if replaced := a.Compaction.Replaced[r.partition]; lost == nil && r.cfg.appends() && from <= min(to, replaced) && replaced > r.base {
+	replaced := a.Compaction.Replaced[r.partition]
+	required := replaced > r.base || r.cfg.Retracts && r.cfg.OnDataLost != connector.SkipLoss
+	if lost == nil && r.cfg.appends() && from <= min(to, replaced) && required {
 		lost = r.lost(from, replaced, "compaction replaced records before they were read, and the table has no primary key")
 	}
 	if lost == nil {

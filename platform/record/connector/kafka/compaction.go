@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/changejson"
@@ -20,7 +22,6 @@ import (
 type compactedChangelog struct {
 	format.Changes
 	tombstones format.Changes
-	warn       func(string) // nil after the first warning
 
 	afterDelete bool   // the previous record was a delete
 	deletedKey  []byte // of that record
@@ -32,7 +33,7 @@ func (l *recordLayout) changelogDecoder(name string, o, keyOptions format.Option
 	if err != nil {
 		return nil, err
 	}
-	d := &compactedChangelog{warn: o.Warn}
+	d := &compactedChangelog{}
 	d.Changes, _ = events.(format.Changes)
 	split, err := rowkey.NewSplit(l.value, o.Key, "", false)
 	if err != nil {
@@ -76,20 +77,31 @@ func (d *compactedChangelog) DecodeChanges(b *batch.Builder, rec *format.Record)
 		return nil, nil
 	}
 	kinds, err := d.tombstones.DecodeChanges(b, rec)
-	if _, retry := errors.AsType[*format.Unready](err); err == nil || retry {
-		return kinds, err
+	if _, retry := errors.AsType[*format.Unready](err); err != nil && !retry {
+		return nil, fmt.Errorf("cannot identify the row that a tombstone deletes; check that key_format and the primary key match the record keys: %w", err)
 	}
-	if d.warn != nil {
-		d.warn(fmt.Sprintf("a tombstone was ignored, so its row remains if compaction has removed the delete event; "+
-			"check that key_format and the primary key match the record keys (%v)", err))
-		d.warn = nil
-	}
-	return nil, nil
+	return kinds, err
 }
 
-// warnIfCompacted warns if a changelog without a key is read from a compacted topic.
-func (s *Source) warnIfCompacted(ctx context.Context) {
-	if warn := s.cfg.WarnIfCompacted; warn != nil && s.isCompacted(ctx) {
-		warn(fmt.Sprintf("Kafka topic %s is compacted, but a changelog without a key requires every event; declare the table's primary key", s.cfg.Topic))
+// checkCompaction applies on_data_lost if the reader has passed offsets whose removal makes results wrong.
+func (r *reader) checkCompaction(ctx context.Context, from position) error {
+	gap, reason := r.page.gapEnd > from.Offset, ""
+	r.page.gapEnd = 0
+	switch {
+	case r.cfg.Retracts && gap:
+		reason = fmt.Sprintf("compaction has removed records after offset %d, but a changelog without a key requires every event; "+
+			"declare the table's primary key", from.Offset)
+	case r.cfg.Keyed && !r.held: // a replay has its own check of the history
+		reason = r.checkDeletes(ctx, from, gap)
 	}
+	if reason == "" {
+		return nil
+	}
+	lost := &connector.DataLost{Split: fmt.Sprintf("%s/%d", r.cfg.Topic, r.partition), From: uint64(from.Offset), Reason: reason}
+	if r.cfg.OnDataLost == connector.SkipLoss {
+		r.skipped = cmp.Or(r.skipped, lost)
+		return nil
+	}
+	r.pos, r.unready = from, lost
+	return lost
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/registry/registrytest"
 	"github.com/weirstream/weir/platform/record/format"
@@ -69,11 +68,12 @@ func TestAChangelogInACompactedTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		key, warning string
-		want         []string
+		key      string
+		rejected int
+		want     []string
 	}{
-		{"id", "a tombstone was ignored", []string{`-{"id":1}`, `-{"id":2}`}},
-		{"", "is compacted", []string{`-{"id":1}`}},
+		{"id", 1, []string{`-{"id":1}`, `-{"id":2}`}},
+		{"", 0, []string{`-{"id":1}`}},
 	} {
 		with := map[string]string{"brokers": cluster(t).Brokers[0], "topic": name, "format": "debezium-json"}
 		if c.key != "" {
@@ -83,15 +83,20 @@ func TestAChangelogInACompactedTopic(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var warnings []string
-		s, err := openSource(connector.WithWarningListener(ctx, func(w string) { warnings = append(warnings, w) }), testEnv, v, schema.MustParse("id:int32"))
+		s, err := openSource(ctx, testEnv, v, schema.MustParse("id:int32"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = s.Close() })
-		databasetest.Same(t, databasetest.Follow(t, s, nil).Take(len(c.want)), c.want)
-		if len(warnings) != 1 || !strings.Contains(warnings[0], c.warning) {
-			t.Errorf("key %q: got the warnings %q, want %q", c.key, warnings, c.warning)
+		f := databasetest.Follow(t, s, nil)
+		var got []string
+		rejected := 0
+		for len(got) < len(c.want) {
+			got = append(got, f.Changes()...)
+			rejected += len(f.Last.Rejected)
+		}
+		if databasetest.Same(t, got, c.want); rejected != c.rejected {
+			t.Errorf("key %q: got %d dead letters, want %d", c.key, rejected, c.rejected)
 		}
 	}
 }

@@ -196,9 +196,8 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 	}
 	cfg.Keyed = len(options.Key) > 0
 	cfg.Tombstones = cfg.Tombstones || cfg.Keyed
-	if formats.TellsChanges(name) && len(options.Key) == 0 {
-		cfg.WarnIfCompacted = options.Warn
-	}
+	cfg.Framed = formats.IsFramed(name) || formats.IsFramed(v.Text("key_format"))
+	cfg.Retracts = formats.TellsChanges(name) && !cfg.Keyed
 	if formats.IsFramed(name) {
 		if options.Schemas, err = registryOf(sourceSpec, env, v); err != nil {
 			return nil, connector.InvalidConfig(err)

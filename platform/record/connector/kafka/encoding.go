@@ -32,9 +32,6 @@ type encoding struct {
 	names              map[string]string // the topic names that records specify
 }
 
-// ahead is how far in the future a record's timestamp may be. Brokers reject later timestamps.
-const ahead = time.Hour
-
 func newEncoding(cfg SinkConfig, all *topics, own *traits) (*encoding, error) {
 	e := &encoding{cfg: cfg, topics: all, own: own, key: -1, value: -1, time: -1, headers: -1, names: map[string]string{}}
 	if cfg.NewKey != nil {
@@ -119,8 +116,8 @@ func (e *encoding) make(b *batch.Batch, row int, now time.Time) (*kgo.Record, er
 	if e.headers >= 0 {
 		e.appendHeaders(r, &b.Columns[e.headers], row)
 	}
-	if r.Timestamp.UnixMilli() < 0 || r.Timestamp.After(now.Add(ahead)) {
-		return nil, fmt.Errorf("the record's timestamp is before 1970 or more than %s in the future", ahead)
+	if r.Timestamp.UnixMilli() < 0 {
+		return nil, errors.New("the record's timestamp is before 1970")
 	}
 	return r, nil
 }

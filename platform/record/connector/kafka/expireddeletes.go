@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"strconv"
 	"time"
-
-	"github.com/weirstream/weir/platform/record/connector"
 )
 
 const (
@@ -24,24 +22,24 @@ type deleteWatch struct {
 	end, endMillis int64
 }
 
-// checkDeletes is called after the reader has advanced from a position. It reports a possible loss in the fetch.
-func (r *reader) checkDeletes(ctx context.Context, from position, fetch *connector.Fetch) {
-	w, now, gap := &r.deletes, time.Now().UnixMilli(), r.page.compacted
-	r.page.compacted, r.pos.Current = false, cmp.Or(from.Current, from.Last.Millis, now)
+// checkDeletes is called after the reader has advanced from a position. It returns the reason for a possible loss.
+func (r *reader) checkDeletes(ctx context.Context, from position, gap bool) (reason string) {
+	w, now := &r.deletes, time.Now().UnixMilli()
+	r.pos.Current = cmp.Or(from.Current, from.Last.Millis, now)
 	if gap && w.retention == nil {
 		w.retention = new(r.deleteRetention(ctx))
 	}
-	if gap && from.Last != (recordStamp{}) && now-r.pos.Current > *w.retention && r.skipped == nil {
-		r.skipped = &connector.DataLost{Split: fmt.Sprintf("%s/%d", r.cfg.Topic, r.partition), From: uint64(from.Offset), Reason: fmt.Sprintf(
-			"records after offset %d were compacted while the source was behind by more than delete.retention.ms (%d), so deletes may have been missed",
-			from.Offset, *w.retention)}
-		fetch.Warning, r.pos.Current = r.skipped.Error()+"; rebuild the results with --backfill", now
+	if gap && from.Last != (recordStamp{}) && now-r.pos.Current > *w.retention {
+		r.pos.Current = now
+		reason = fmt.Sprintf("records after offset %d were compacted while the source was behind by more than delete.retention.ms (%d), "+
+			"so deletes may have been missed; rebuild the results with --backfill", from.Offset, *w.retention)
 	}
 	if r.pos.Offset >= r.end {
 		r.pos.Current = now
 	} else if r.pos.Offset >= w.end {
 		r.pos.Current, w.end, w.endMillis = max(r.pos.Current, w.endMillis), r.end, now
 	}
+	return reason
 }
 
 // deleteRetention returns the topic's delete.retention.ms.

@@ -14,19 +14,23 @@ func TestAGapAfterAnOldPositionIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		next byte // the first offset of the batch after position 5
-		age  time.Duration
-		lost bool
-	}{{5, 48 * time.Hour, false}, {6, time.Hour, false}, {6, 48 * time.Hour, true}} {
-		data := p.appendBatch(nil, 7, 8, 9, func(b []byte) ([]byte, int16) { return b, 0 })
-		data[7] = c.next
-		r := &reader{Source: &Source{}, page: page{from: 5, at: 5, rest: data}, deletes: deleteWatch{retention: new(defaultDeleteRetention.Milliseconds())}}
-		if ok, err := r.page.next(&entry{}); !ok {
-			t.Fatal(err)
-		}
-		from := position{Offset: 5, Last: recordStamp{4, 1}, Current: time.Now().Add(-c.age).UnixMilli()}
-		if r.checkDeletes(t.Context(), from, &connector.Fetch{}); (r.skipped != nil) != c.lost {
-			t.Errorf("%+v: reported %v", c, r.skipped)
+		next           byte  // the first offset of the batch after offset 5
+		read           int64 // the position, which is higher after a restart
+		age            time.Duration
+		keyed, keyless bool // whether such a changelog has lost records
+	}{{5, 5, 48 * time.Hour, false, false}, {6, 5, time.Hour, false, true}, {6, 5, 48 * time.Hour, true, true}, {6, 6, 48 * time.Hour, false, false}} {
+		for _, cfg := range []SourceConfig{{Keyed: true}, {Retracts: true}, {Keyed: true, OnDataLost: connector.SkipLoss}} {
+			data := p.appendBatch(nil, 7, 8, 9, func(b []byte) ([]byte, int16) { return b, 0 })
+			data[7] = c.next
+			r := &reader{Source: &Source{cfg: cfg}, page: page{from: 5, at: 5, rest: data}, deletes: deleteWatch{retention: new(defaultDeleteRetention.Milliseconds())}}
+			if ok, err := r.page.next(&entry{}); !ok {
+				t.Fatal(err)
+			}
+			err := r.checkCompaction(t.Context(), position{Offset: c.read, Last: recordStamp{4, 1}, Current: time.Now().Add(-c.age).UnixMilli()})
+			lost, skips := cfg.Keyed && c.keyed || cfg.Retracts && c.keyless, cfg.OnDataLost == connector.SkipLoss
+			if (err != nil) != (lost && !skips) || (r.skipped != nil) != (lost && skips) {
+				t.Errorf("%+v, keyed %t: got %v, skipped %v", c, cfg.Keyed, err, r.skipped)
+			}
 		}
 	}
 }

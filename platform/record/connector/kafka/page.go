@@ -21,8 +21,8 @@ type page struct {
 	at      int64             // the offset after the consumed records
 	rest    []byte            // batches that have not been opened
 	aborted map[int64][]int64 // first offsets of aborted transactions, by producer
-	// compacted is set when a batch shows that unread offsets no longer exist.
-	compacted bool
+	// gapEnd follows the last offset that compaction may have removed, according to the batches so far.
+	gapEnd int64
 
 	// The current batch.
 	body       []byte
@@ -136,7 +136,11 @@ func (p *page) begin() error {
 	if p.base < previous || p.end <= p.base { // the checksum does not cover the base offset
 		return fmt.Errorf("%w: its base offset %d is out of order", errBatch, p.base)
 	}
-	p.compacted = p.compacted || p.base > p.at || p.end > p.at && int64(get.Uint32(b[57:])) < p.end-p.base
+	if int64(get.Uint32(b[57:])) < p.end-p.base {
+		p.gapEnd = p.end
+	} else if p.base > p.at {
+		p.gapEnd = p.base
+	}
 	producer := int64(get.Uint64(b[43:]))
 	gone := attributes&transactional != 0 && len(p.aborted[producer]) > 0 && p.base >= p.aborted[producer][0]
 	if attributes&control != 0 {

@@ -47,7 +47,7 @@ type reader struct {
 	// uncommitted is set if an open transaction hides records, and reportedUncommitted if the latest fetch said so.
 	uncommitted, reportedUncommitted bool
 	skipped                          *connector.DataLost // until a fetch reports it
-	unready                          error               // why the next record cannot be decoded yet
+	unready                          error               // why the reader cannot continue
 }
 
 func (s *Source) open(ctx context.Context, partition int32, after connector.Position) (*reader, error) {
@@ -84,9 +84,6 @@ func (s *Source) open(ctx context.Context, partition int32, after connector.Posi
 	}
 	if hold, ok := s.hold[strconv.Itoa(int(partition))]; ok {
 		r.last, r.held = hold, true
-	}
-	if partition == 0 {
-		s.warnIfCompacted(ctx)
 	}
 	r.empty = r.pos.Offset >= r.end
 	r.decoder, r.builder = s.cfg.NewDecoder(), batch.NewBuilder(s.cfg.Schema)
@@ -170,8 +167,11 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		if err := r.decode(&fetch, fetchsize.From(ctx)); err != nil {
 			return connector.Fetch{}, err
 		}
-		if r.cfg.Keyed && !r.held { // a replay has its own check of the history
-			r.checkDeletes(ctx, from, &fetch)
+		if err := r.checkCompaction(ctx, from); err != nil {
+			if fetch.Batch != nil {
+				fetch.Batch.Release()
+			}
+			return connector.Fetch{}, err
 		}
 		if fetch.Batch != nil || fetch.Rejected != nil || r.skipped != nil || r.pos.Offset >= r.end && (!r.drained || r.uncommitted != r.reportedUncommitted) {
 			return r.finish(fetch), nil //nolint:nilerr // the fetch reports the skipped loss
@@ -229,7 +229,7 @@ func (r *reader) decode(fetch *connector.Fetch, limit *fetchsize.Limit) error {
 		}
 		fetch.Bytes += len(rec.key) + len(rec.value)
 		r.record = format.Record{Key: rec.key, Value: rec.value, TimeMicros: rec.micros()}
-		if r.headers || len(rec.value) == 0 || len(rec.key) > 0 && rec.key[0] == '{' { // see rowkey.EmptyHeader and FormHeader
+		if r.headers || r.cfg.Framed || len(rec.value) == 0 || len(rec.key) > 0 && rec.key[0] == '{' { // see rowkey.EmptyHeader and FormHeader
 			r.record.Headers = rec.named()
 		}
 		if err := r.append(&r.record, uint64(rec.offset)); err != nil {

@@ -18,7 +18,7 @@ func (r *reader) decodeRun(fetch *connector.Fetch, room int) bool {
 	var rec entry
 	ahead, next := r.page, max(r.page.from, r.resumed, r.pos.Offset)
 	for i := range min(room, len(run)) {
-		if ahead.read(&rec) != nil || rec.offset < next || r.last >= 0 && rec.offset >= r.last || r.follows && rec.count > 0 || !r.runs.Add(rec.value) {
+		if ahead.read(&rec) != nil || rec.offset < next || r.last >= 0 && rec.offset >= r.last || (r.follows || r.cfg.Framed) && rec.count > 0 || !r.runs.Add(rec.value) {
 			break
 		}
 		run[i].offset, run[i].millis, next = rec.offset, rec.millis, rec.offset+1

@@ -60,9 +60,11 @@ type SourceConfig struct {
 	Tombstones bool
 	// Keyed is set if a tombstone deletes a row.
 	Keyed bool
-	// WarnIfCompacted is set if compaction of the topic would make results wrong.
-	WarnIfCompacted func(warning string)
-	Start           Start
+	// Framed is set if headers can identify the schemas of keys or values.
+	Framed bool
+	// Retracts is set for a changelog without a key, which requires every record.
+	Retracts bool
+	Start    Start
 	// Group, if set, is the consumer group to which offsets are committed at checkpoints, for monitoring tools.
 	Group       string
 	Memory      *memory.Account // for the records that are fetched ahead

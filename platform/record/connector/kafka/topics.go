@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,10 +19,12 @@ import (
 
 // traits describe the records that a topic accepts, and its partition leaders.
 type traits struct {
-	largest int     // maximum batch size in bytes; 0 if unknown
-	keyed   bool    // the topic is compacted and rejects records without a key
-	leaders []int32 // by partition
-	id      [16]byte
+	largest int  // maximum batch size in bytes; 0 if unknown
+	keyed   bool // the topic is compacted and rejects records without a key
+	// maxAge and maxLead are how far a timestamp may be in the past and in the future, in milliseconds. Nil means unlimited.
+	maxAge, maxLead *int64
+	leaders         []int32 // by partition
+	id              [16]byte
 }
 
 // batchOverhead is the most that a batch adds to a record's key, value and headers.
@@ -43,15 +47,44 @@ func (t *traits) refuse(r *kgo.Record) error {
 	if size := sizeOf(r); t.largest > 0 && size > t.largest {
 		return fmt.Errorf("the record is %d bytes long, but the topic's limit is %d: increase the topic's max.message.bytes", size, t.largest)
 	}
+	if t.maxAge == nil && t.maxLead == nil {
+		return nil
+	}
+	switch age := time.Now().UnixMilli() - r.Timestamp.UnixMilli(); {
+	case t.maxAge != nil && age > *t.maxAge:
+		return fmt.Errorf("the record's timestamp is more than %d ms in the past: increase the topic's message.timestamp.before.max.ms", *t.maxAge)
+	case t.maxLead != nil && -age > *t.maxLead:
+		return fmt.Errorf("the record's timestamp is more than %d ms in the future: increase the topic's message.timestamp.after.max.ms", *t.maxLead)
+	}
 	return nil
 }
+
+// setTimestampLimits applies a topic's configuration. Before Kafka 3.6, one setting covers both directions.
+func (t *traits) setTimestampLimits(configs []kadm.Config) {
+	values := map[string]string{}
+	for _, c := range configs {
+		values[strings.TrimPrefix(c.Key, "message.timestamp.")] = c.MaybeValue()
+	}
+	limit := func(names ...string) *int64 {
+		for _, name := range names {
+			if n, err := strconv.ParseInt(values[name], 10, 64); err == nil && n < math.MaxInt64 && values["type"] != "LogAppendTime" {
+				return &n
+			}
+		}
+		return nil
+	}
+	t.maxAge, t.maxLead = limit("before.max.ms", "difference.max.ms"), limit("after.max.ms", "difference.max.ms")
+}
+
+// standardLead is Kafka's default limit on timestamps in the future.
+const standardLead = time.Hour
 
 // standardLargest is Kafka's default limit on the size of a batch.
 const standardLargest = 1048588
 
 // look returns a topic's traits. Without permission to read its configuration, the defaults apply.
 func (c *client) look(ctx context.Context, topic string) (*traits, error) {
-	t := &traits{largest: standardLargest}
+	t := &traits{largest: standardLargest, maxLead: new(standardLead.Milliseconds())}
 	err := c.ask(ctx, func(ctx context.Context) error {
 		all, err := c.admin.ListTopics(ctx, topic)
 		if err != nil {
@@ -79,6 +112,7 @@ func (c *client) look(ctx context.Context, topic string) (*traits, error) {
 			}
 			return err
 		}
+		t.setTimestampLimits(config.Configs)
 		for _, o := range config.Configs {
 			switch value := o.MaybeValue(); o.Key {
 			case "max.message.bytes":

@@ -93,9 +93,9 @@ func TestRetainedMessageIsNotRepeatedOnReconnect(t *testing.T) {
 	databasetest.Same(t, f.Take(1), []string{line(2)})
 }
 
-func TestLostSessionFailsTheJobIfConfigured(t *testing.T) {
+func TestLostSessionFailsTheJob(t *testing.T) {
 	at := stop(t, follow(t, `"topic":"lost"`, nil))
-	source, err := sourceOf(t, `"topic":"lost","client_id":"unknown","on_data_lost":"fail"`)
+	source, err := sourceOf(t, `"topic":"lost","client_id":"unknown"`)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -217,3 +217,39 @@ func TestARolledBackStreamIsDataLoss(t *testing.T) {
 		s.Close()
 	}
 }
+
+func TestASinkDetectsARollbackButNotAPurge(t *testing.T) {
+	t.Parallel()
+	dir, backup := t.TempDir(), t.TempDir()
+	f := &fixture{t: t}
+	start := func(dir string) (*embednats.Server, connector.Sink) {
+		s, nc := outside(t, dir, "127.0.0.1:0")
+		f.url = s.URL()
+		f.js, f.stream = createStream(t, nc, jetstream.StreamConfig{Name: "ROWS", Subjects: []string{"rows.>"}})
+		return s, f.sink(nil, `,"delivery":"exactly-once"`)
+	}
+	publish := func(sink connector.Sink, checkpoint uint64, previous []connector.Mark) ([]connector.Mark, error) {
+		txn, _ := f.prepare(sink, checkpoint, f.rows(2))
+		txn.Previous = previous
+		return txn.Marks, sink.Publish(t.Context(), txn)
+	}
+	s, sink := start(dir)
+	marks, err := publish(sink, 1, nil)
+	s.Close()
+	f.must(errors.Join(err, os.CopyFS(backup, os.DirFS(dir))))
+	s, sink = start(dir)
+	marks, err = publish(sink, 2, marks)
+	f.must(errors.Join(err, f.stream.Purge(t.Context()), sink.(connector.RollbackDetector).CheckMarks(t.Context(), marks)))
+	s.Close()
+	s, sink = start(backup)
+	defer s.Close()
+	for _, regrown := range []int{0, 5} {
+		f.put("rows.other", regrown)
+		_, published := publish(sink, 3, marks)
+		for _, err := range []error{published, sink.(connector.RollbackDetector).CheckMarks(t.Context(), marks)} {
+			if lost, ok := errors.AsType[*connector.OutputLost](err); !ok || lost.Found != 1 {
+				t.Errorf("after %d other messages: got %v, want the loss of checkpoint 2", regrown, err)
+			}
+		}
+	}
+}

@@ -5,6 +5,7 @@ package nats
 import (
 	"slices"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
@@ -32,7 +33,12 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 
 var sourceSpec = connector.Spec{
 	Kind: "nats source",
-	Doc:  "Reads a JetStream stream exactly once, or subscribes to a subject. If no stream is set, messages published while the pipeline is stopped or restarting are lost.",
+	Normalize: func(s connector.Settings, _ *schema.Schema) {
+		if s.Text("bounded") != "true" { // splits that have ended have no positions to redistribute
+			s.SetRole(connector.RoleTuning, "splits")
+		}
+	},
+	Doc: "Reads a JetStream stream exactly once, or subscribes to a subject. If no stream is set, messages published while the pipeline is stopped or restarting are lost.",
 	Fields: slices.Concat(serverFields, []connector.Field{
 		{Name: "stream", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The stream to read."},
 		{Name: "subject", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The subject to subscribe to, which may contain the wildcards * and >. If a stream is " +

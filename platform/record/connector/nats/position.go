@@ -30,6 +30,8 @@ type position struct {
 	Deleted int `json:"deleted,omitempty"`
 	// End is the last sequence number that a bounded source reads.
 	End *uint64 `json:"end,omitempty"`
+	// Earlier is set until the split has passed the positions from before a change of the number of splits.
+	Earlier *earlierSplits `json:"earlier,omitempty"`
 	// Keys is the number of subjects in a bucket.
 	Keys uint64 `json:"keys,omitempty"`
 }

@@ -3,8 +3,6 @@ package nats
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -68,8 +66,10 @@ func (s *sink) Publish(ctx context.Context, t connector.Transaction) error {
 	if s.newest == nil {
 		s.publisher.server, s.newest = &s.server, map[connector.WriterID]progress{}
 	}
-	digest := sha256.Sum256([]byte(t.Writer.String()))
-	p := &publication{client: &s.publisher, txn: &t, writer: hex.EncodeToString(digest[:12]), entries: entries, chain: maxChain}
+	if t.Doubt == connector.AssumePublished {
+		s.assumed = t.Checkpoint
+	}
+	p := &publication{client: &s.publisher, txn: &t, writer: writerToken(t.Writer), entries: entries, chain: maxChain}
 	if json.Unmarshal(t.Meta, &p.destination) != nil {
 		return errDamaged
 	}
@@ -77,16 +77,23 @@ func (s *sink) Publish(ctx context.Context, t connector.Transaction) error {
 		p.progress = progress{created: p.Created, sequence: p.Last}
 	}
 	p.last = p.sequence
-	var doubt error
+	var final error // retrying cannot resolve it
 	err = p.persist(ctx, "write to nats:"+p.Stream, func() error {
-		err := p.run(ctx)
-		if errors.Is(err, connector.ErrInDoubt) { // retrying cannot resolve it
-			doubt, err = err, nil
+		lost, err := s.findLoss(ctx, t.Previous)
+		if lost != nil {
+			final = lost
+			return nil
+		}
+		if err == nil {
+			err = p.run(ctx)
+		}
+		if errors.Is(err, connector.ErrInDoubt) {
+			final, err = err, nil
 		}
 		return err
 	})
 	s.newest[t.Writer] = p.progress
-	return cmp.Or(err, doubt)
+	return cmp.Or(err, final)
 }
 
 // next returns the index of the first message that is not known to be stored.

@@ -42,9 +42,8 @@ func (p *publication) proveAbsent(ctx context.Context) (*precondition, error) {
 
 // recognize advances the progress if a message is a newer one of this writer.
 func (p *publication) recognize(m *message) bool {
-	var checkpoint uint64
-	var count uint32
-	if _, err := fmt.Sscanf(m.header.Get(markHeader), p.writer+" %d %d", &checkpoint, &count); err != nil || m.sequence <= p.sequence {
+	checkpoint, count, ours := m.origin(p.writer)
+	if !ours || m.sequence <= p.sequence {
 		return false
 	}
 	p.advance(m.sequence, checkpoint, int(count))

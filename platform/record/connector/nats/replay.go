@@ -53,6 +53,9 @@ func (s *source) counterparts(positions map[string]connector.Position) (parsed m
 		if parsed[id], err = parsePosition(text); err != nil {
 			return nil, err
 		}
+		if parsed[id].Earlier != nil {
+			return nil, fmt.Errorf("cannot replay stream %q until the source has caught up after the change of its splits", s.stream)
+		}
 	}
 	return parsed, nil
 }

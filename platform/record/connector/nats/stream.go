@@ -159,11 +159,12 @@ func (f *streamFeed) accept(ctx context.Context, d *delivery) error {
 	if !at.started {
 		at.Anchor, at.AnchorTime = d.sequence, 0
 	}
+	read := at.wasRead(&d.message)
 	if at.started, at.Last = true, d.sequence; d.subject == "" {
 		return nil
 	}
 	at.Anchor, at.AnchorTime, at.Origin = d.sequence, d.time, cmp.Or(at.Origin, d.sequence)
-	if n := f.source.splits; n > 1 && splitOf(d.subject, n) != f.split || d.header.Get(markerHeader) != "" { // the server marks expired subjects
+	if n := f.source.splits; read || n > 1 && splitOf(d.subject, n) != f.split || d.header.Get(markerHeader) != "" { // the server marks expired subjects
 		f.fetch.Advanced = true
 		f.fetch.Bytes += len(d.subject) // bounds a fetch that has no rows
 		return nil

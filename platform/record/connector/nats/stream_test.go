@@ -223,3 +223,31 @@ func TestBoundedReadIncludesSubjectsThatAreReplacedMeanwhile(t *testing.T) {
 		t.Errorf("read %d subjects: %v", len(seen), err)
 	}
 }
+
+func TestChangingTheNumberOfSplitsRepeatsAndSkipsNothing(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, jetstream.StreamConfig{})
+	var got, want []string
+	var at map[string]connector.Position
+	for round, splits := range []int{3, 2, 1, 4, 1} {
+		s := f.source(fmt.Sprintf(`,"splits":%d`, splits))
+		settled := s.Settle(t.Context(), at)
+		at = map[string]connector.Position{}
+		for i, split := range s.splitList() {
+			for subject := range 10 {
+				f.put(fmt.Sprint("rows.", subject), 1)
+				want = append(want, fmt.Sprintf(`{"n":%d,"s":null}`, f.count))
+			}
+			r, err := s.Open(t.Context(), split, settled[split.ID])
+			f.must(err)
+			if round != 1 || i > 0 { // one split stays behind the positions of the first round
+				lines, err := f.readAll(r)
+				f.must(err)
+				got = append(got, lines...)
+			}
+			at[split.ID] = r.Position()
+			f.must(r.Close())
+		}
+	}
+	databasetest.Same(t, slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want)))
+}

@@ -45,6 +45,8 @@ type sink struct {
 	mu        sync.Mutex
 	publisher client
 	newest    map[connector.WriterID]progress
+	// assumed is the last transaction that the user has declared published. The stream may lack its mark.
+	assumed uint64
 }
 
 func openStreamSink(ctx context.Context, env connector.Env, v connector.Values, columns *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {

@@ -31,9 +31,10 @@ type writer struct {
 	stream   *jetstream.StreamInfo
 	maxValue int
 
-	value  []byte
-	chunks [][]byte
-	size   int
+	subject string // of the last message
+	value   []byte
+	chunks  [][]byte
+	size    int
 }
 
 // locate finds the stream that stores the sink's subjects.
@@ -108,6 +109,7 @@ func (w *writer) encode(b *batch.Batch, row int) error {
 	}
 	last := &w.chunks[len(w.chunks)-1]
 	*last = e.append(*last)
+	w.subject = subject
 	w.size += entryHeader + len(e.subject) + len(e.value)
 	return nil
 }
@@ -141,7 +143,11 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 		return t, err
 	}
 	t.Chunks, w.chunks, w.size = w.chunks, nil, 0
-	t.Meta, err = json.Marshal(destination{name, w.sink.pattern, w.sink.bucket != "", w.stream.Created.UnixNano(), w.stream.State.LastSeq, w.stream.State.NumDeleted})
+	to := destination{name, w.sink.pattern, w.sink.bucket != "", w.stream.Created.UnixNano(), w.stream.State.LastSeq, w.stream.State.NumDeleted}
+	mark := t.NewMark()
+	mark.Detail, _ = json.Marshal(markDetail{to, w.subject}) // cannot fail
+	t.Marks = []connector.Mark{mark}
+	t.Meta, err = json.Marshal(to)
 	return t, err
 }
 

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -50,7 +51,8 @@ type Client struct {
 
 	mu      sync.Mutex
 	known   map[int32]format.Schema
-	missing map[int32]time.Time // when the registry last reported the ID as unknown
+	guids   map[[16]byte]int32   // their keys in known, which are negative
+	missing map[string]time.Time // when the registry last reported the ID or GUID as unknown
 }
 
 // Check validates a registry URL.
@@ -70,7 +72,7 @@ func New(cfg Config) (*Client, error) {
 	if err := Check(cfg.URL); err != nil {
 		return nil, err
 	}
-	c := &Client{base: strings.TrimRight(cfg.URL, "/"), known: map[int32]format.Schema{}, missing: map[int32]time.Time{}}
+	c := &Client{base: strings.TrimRight(cfg.URL, "/"), known: map[int32]format.Schema{}, guids: map[[16]byte]int32{}, missing: map[string]time.Time{}}
 	c.transport = &http.Transport{
 		Proxy: cfg.Proxy, DialContext: cfg.Dial, TLSClientConfig: cfg.TLS, ForceAttemptHTTP2: true,
 		IdleConnTimeout: time.Minute, TLSHandshakeTimeout: requestTimeout,
@@ -119,18 +121,41 @@ func (c *Client) Find(id int32) (format.Schema, error) {
 	if s, ok := c.known[id]; ok {
 		return s, nil
 	}
-	if at, ok := c.missing[id]; ok && time.Since(at) < missingFor {
-		return format.Schema{}, c.notFound(id)
+	return c.fetch(id, strconv.Itoa(int(id)), func(ctx context.Context) (sr.Schema, error) { return c.api.SchemaByID(ctx, int(id)) })
+}
+
+// Resolve implements format.GUIDResolver.
+func (c *Client) Resolve(guid [16]byte) (int32, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if id, ok := c.guids[guid]; ok {
+		return id, nil
+	}
+	id, name := int32(-1-len(c.guids)), fmt.Sprintf("%x-%x-%x-%x-%x", guid[:4], guid[4:6], guid[6:8], guid[8:10], guid[10:])
+	_, err := c.fetch(id, name, func(ctx context.Context) (sr.Schema, error) {
+		found, err := c.api.SchemaByGUID(ctx, name)
+		return found.Schema, err
+	})
+	if err == nil {
+		c.guids[guid] = id
+	}
+	return id, err
+}
+
+// fetch requests the schema with an ID or GUID, and caches it under id. The lock is held.
+func (c *Client) fetch(id int32, name string, request func(context.Context) (sr.Schema, error)) (format.Schema, error) {
+	if at, ok := c.missing[name]; ok && time.Since(at) < missingFor {
+		return format.Schema{}, c.notFound(name)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), retryPolicy.Timeout+requestTimeout)
 	defer cancel()
-	found, err := call(ctx, func() (sr.Schema, error) { return c.api.SchemaByID(ctx, int(id)) })
+	found, err := call(ctx, func() (sr.Schema, error) { return request(ctx) })
 	if isNotFound(err) {
 		if len(c.missing) >= maxMissing {
 			clear(c.missing)
 		}
-		c.missing[id] = time.Now()
-		return format.Schema{}, c.notFound(id)
+		c.missing[name] = time.Now()
+		return format.Schema{}, c.notFound(name)
 	}
 	s := format.Schema{ID: id, Kind: found.Type.String(), Text: found.Schema}
 	if err == nil && s.Text == "" {
@@ -140,7 +165,7 @@ func (c *Client) Find(id int32) (format.Schema, error) {
 		s.Needed, err = c.resolve(ctx, found.References, nil, 0)
 	}
 	if err != nil {
-		return s, &format.Unready{Err: fmt.Errorf("cannot fetch schema %d: %w", id, c.explain(err))}
+		return s, &format.Unready{Err: fmt.Errorf("cannot fetch schema %s: %w", name, c.explain(err))}
 	}
 	c.known[id] = s
 	return s, nil
@@ -168,8 +193,8 @@ func (c *Client) Version(ctx context.Context, subject string, version int) (form
 	return s, nil
 }
 
-func (c *Client) notFound(id int32) error {
-	return &format.Error{Reason: fmt.Sprintf("schema %d not found in the schema registry at %s", id, c.base)}
+func (c *Client) notFound(name string) error {
+	return &format.Error{Reason: fmt.Sprintf("schema %s not found in the schema registry at %s", name, c.base)}
 }
 
 // resolve appends the referenced schemas to all, each after the schemas that it references itself.

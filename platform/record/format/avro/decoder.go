@@ -22,7 +22,8 @@ type Decoder struct {
 	plan    *plan // of the current schema
 
 	registry format.Schemas // nil if records are not framed
-	id       int32          // of the current schema
+	frames   format.Reframer
+	id       int32 // of the current schema
 	plans    map[int32]planned
 }
 
@@ -36,6 +37,7 @@ type planned struct {
 // options, or the one derived from the columns. Framed records identify their own schema.
 func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, error) {
 	d := &Decoder{columns: s, unit: o.TimeUnit, exact: o.ExactNumbers, warn: o.Warn, key: o.RecordKey, registry: o.Schemas}
+	d.frames = format.Reframer{Schemas: o.Schemas, Key: o.RecordKey}
 	text := o.Schema
 	if text == "" && !framed {
 		var err error
@@ -76,12 +78,16 @@ func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
 	if rec.Value == nil {
 		return &format.Error{Reason: "the record has no value"}
 	}
-	at := 0
+	at, value := 0, rec.Value
 	if d.plans != nil {
-		if len(rec.Value) < frameBytes || rec.Value[0] != frameMagic {
+		var err error
+		if value, err = d.frames.Framed(rec); err != nil {
+			return err
+		}
+		if len(value) < frameBytes || value[0] != frameMagic {
 			return errFrame
 		}
-		if id := int32(stdbinary.BigEndian.Uint32(rec.Value[1:])); id != d.id || d.plan == nil {
+		if id := int32(stdbinary.BigEndian.Uint32(value[1:])); id != d.id || d.plan == nil {
 			if err := d.choose(id); err != nil {
 				return err
 			}
@@ -90,7 +96,7 @@ func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
 	}
 	d.plan.bind(b)
 	rows := b.Column(0).Len() // a record with several rows may have appended some already
-	d.begin(rec.Value, at)
+	d.begin(value, at)
 	d.fields(&d.plan.root)
 	if d.failed == nil && d.pos < len(d.src) {
 		d.fail(nil, fmt.Sprintf("found %d unexpected bytes after the last field: the record was written with a different schema", len(d.src)-d.pos))

@@ -23,6 +23,7 @@ type Decoder struct {
 	key      bool // see format.Options.RecordKey
 	rows     *json.Decoder
 	registry format.Schemas
+	frames   format.Reframer
 	versions map[int32]*version
 	record   format.Record
 }
@@ -37,22 +38,26 @@ type version struct {
 // NewDecoder returns a decoder for a schema's columns.
 func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 	rows, err := json.NewDecoder(s, format.Options{AnyText: true, TimeUnit: o.TimeUnit, ExactNumbers: o.ExactNumbers, Warn: o.Warn})
-	return &Decoder{row: schema.StructOf(s.Fields...), key: o.RecordKey, rows: rows, registry: o.Schemas, versions: map[int32]*version{}}, err
+	return &Decoder{row: schema.StructOf(s.Fields...), key: o.RecordKey, rows: rows, registry: o.Schemas, versions: map[int32]*version{},
+		frames: format.Reframer{Schemas: o.Schemas, Key: o.RecordKey}}, err
 }
 
 // Decode implements format.Decoder.
 func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
+	value, err := d.frames.Framed(rec)
 	switch {
 	case rec.Value == nil:
 		return &format.Error{Reason: "the record has no value"}
-	case len(rec.Value) < frameBytes || rec.Value[0] != 0:
+	case err != nil:
+		return err
+	case len(value) < frameBytes || value[0] != 0:
 		return &format.Error{Reason: "the record does not start with a schema registry ID: if it is plain JSON, set format to json"}
 	}
-	v, err := d.version(int32(binary.BigEndian.Uint32(rec.Value[1:])))
+	v, err := d.version(int32(binary.BigEndian.Uint32(value[1:])))
 	if err != nil {
 		return err
 	}
-	if d.record.Value = rec.Value[frameBytes:]; v.rewrite {
+	if d.record.Value = value[frameBytes:]; v.rewrite {
 		if d.record.Value, err = v.rewritten(d.record.Value, &d.row); err != nil {
 			return inColumn("", err)
 		}

@@ -23,6 +23,7 @@ type Decoder struct {
 	builder *batch.Builder // that plan is bound to
 
 	registry format.Schemas
+	frames   format.Reframer
 	expected string                         // the message type of framed records; empty means any
 	reader   protoreflect.MessageDescriptor // see planner
 	frame    []byte                         // of the current plan
@@ -42,7 +43,7 @@ type planned struct {
 func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, error) {
 	d := &Decoder{columns: s, unit: o.TimeUnit, warn: o.Warn, registry: o.Schemas, expected: o.Message}
 	if framed {
-		d.plans = map[string]planned{}
+		d.plans, d.frames = map[string]planned{}, format.Reframer{Schemas: o.Schemas, Key: o.RecordKey}
 		var err error
 		if o.Schema != "" {
 			d.reader, _, err = messageOf(o)
@@ -80,6 +81,10 @@ func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
 	}
 	value := rec.Value
 	if d.plans != nil {
+		var err error
+		if value, err = d.frames.Framed(rec); err != nil {
+			return err
+		}
 		size, err := frameSize(value)
 		if err != nil {
 			return err

@@ -12,5 +12,5 @@ const (
 // isEmptyRow reports whether a record has a value of zero bytes that is meant as a row. unmarked is
 // format.Options.EmptyAsRow.
 func isEmptyRow(rec *format.Record, unmarked bool) bool {
-	return rec.Value != nil && len(rec.Value) == 0 && (unmarked || string(rec.Headers[EmptyHeader]) == EmptyRow)
+	return rec.Value != nil && len(rec.Value) == 0 && (unmarked || string(rec.Headers[EmptyHeader]) == EmptyRow || rec.Headers[format.ValueSchemaHeader] != nil)
 }

@@ -37,9 +37,15 @@ func (f *Files) readCounter(ctx context.Context, key string) (value uint64, etag
 	return value, h.Get("ETag"), nil
 }
 
-// RaiseCounter writes a value unless the counter is higher. The write is conditional, so a delayed call cannot lower it.
+// RaiseCounter writes a value unless the counter is higher. The write is conditional if the store allows that, so a delayed call cannot lower it.
 func (f *Files) RaiseCounter(ctx context.Context, key string, value uint64) error {
 	current, etag, err := f.readCounter(ctx, key)
+	if f.unconditional.Load() && (err == nil && current < value || status(err) == http.StatusNotFound) {
+		_, err = f.amazon.putData(ctx, request{url: f.amazon.at(key, nil), header: f.amazon.writing(newToken()), body: content{strconv.AppendUint(nil, value, 10)}})
+	}
+	if f.unconditional.Load() {
+		return f.counterError("write", key, err)
+	}
 	if s := status(err); s == http.StatusNotFound || s == http.StatusForbidden { // S3 returns 403 to a client that cannot list
 		// A counter starts at 0, so that it has no outdated value in a bucket that allows no overwrites.
 		if err = f.amazon.put(ctx, key, newToken(), content{[]byte("0")}); err == nil || conflicts(err) {

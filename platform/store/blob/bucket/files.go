@@ -9,7 +9,10 @@ import (
 	"iter"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"github.com/weirstream/weir/platform/store/blob"
 )
 
 // Access configures access to a user's bucket. Missing values come from the environment, as in
@@ -27,6 +30,8 @@ type Access struct {
 type Files struct {
 	store  *Store
 	amazon *amazon // nil for other providers, which support neither List nor Replace
+
+	unconditional atomic.Bool // the store has rejected a conditional write
 }
 
 // File is the metadata of an object.
@@ -56,7 +61,7 @@ func OpenFiles(bucket string, access Access, limits Limits) (*Files, error) {
 		return nil, fmt.Errorf("open %s: %w", root, err)
 	}
 	say := words{access: "set access_key and secret_key", rights: "list, read and write", region: "set region to "}
-	return &Files{&Store{cloud: a, limits: limits, where: root, say: say}, a}, nil
+	return &Files{store: &Store{cloud: a, limits: limits, where: root, say: say}, amazon: a}, nil
 }
 
 // Root returns the prefix of all full names: s3://BUCKET/.
@@ -113,6 +118,24 @@ func (f *Files) OpenRange(ctx context.Context, key string, offset, length int64)
 // Create writes a new file atomically. It returns blob.ErrExists if the file exists.
 func (f *Files) Create(ctx context.Context, key string, content []byte) error {
 	_, err := f.store.put(ctx, key, bytes.NewReader(content))
+	return err
+}
+
+// CreateUnique is like Create for a key that always has the same content. It also works with a store that rejects conditional writes,
+// such as Backblaze B2.
+func (f *Files) CreateUnique(ctx context.Context, key string, content []byte) error {
+	if !f.unconditional.Load() {
+		if err := f.Create(ctx, key, content); status(err) != http.StatusNotImplemented {
+			return err
+		}
+	}
+	_, err := f.Stat(ctx, key)
+	if err == nil {
+		return blob.ErrExists
+	}
+	if err = f.Replace(ctx, key, content); err == nil {
+		f.unconditional.Store(true)
+	}
 	return err
 }
 

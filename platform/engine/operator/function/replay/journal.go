@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
@@ -38,6 +39,9 @@ type Journal struct {
 
 	// Entropy is the key of the handler's random bytes; see wasmhost.StoredEntropy. Seed is only for the SDK's own generator.
 	Entropy []byte `json:"entropy,omitempty"`
+
+	// KeysByTarget selects the keys of RequestKey. A handler that has started without it keeps the keys of StepKey.
+	KeysByTarget bool `json:"keys_by_target,omitempty" codec:"-"`
 
 	completions []completion
 }
@@ -134,6 +138,17 @@ func (j *Journal) StepKey(number int) string {
 		basis = fmt.Appendf(basis, " %d", restarts)
 	}
 	key := sha256.Sum256(basis)
+	return hex.EncodeToString(key[:16])
+}
+
+// RequestKey returns the idempotency key of a step whose request is not stored. It does not depend on the query, the headers and the
+// body, which can contain the time or a random number that differs after a crash.
+func (j *Journal) RequestKey(number int, r *endpoint.Request) string {
+	if !j.KeysByTarget {
+		return j.StepKey(number)
+	}
+	path, _, _ := strings.Cut(r.Path, "?")
+	key := sha256.Sum256(fmt.Appendf(nil, "%x %d %q %q %q", j.ID, number, r.Endpoint, r.Method, path))
 	return hex.EncodeToString(key[:16])
 }
 

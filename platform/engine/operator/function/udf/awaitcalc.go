@@ -216,7 +216,7 @@ func (v *awaitingCall) callOne(columns []frame.Column, n int, row int32, answers
 	keys := make([]string, len(pending))
 	for i, issued := range pending {
 		j.Steps = append(j.Steps, issued.Step)
-		keys[i] = j.StepKey(len(j.Steps) - 1)
+		keys[i] = j.RequestKey(len(j.Steps)-1, &issued.Request.Request)
 	}
 	e.wait = &rowqueue.Wait{SideEffects: v.config.waitsForCheckpoint(pending)}
 	e.wait.Call = func(ctx context.Context) error {

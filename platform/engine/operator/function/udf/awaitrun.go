@@ -179,7 +179,7 @@ func (a *awaiter) send(q *keyQueue, pending []replay.IssuedStep) {
 		if number < 0 {
 			number, j.Steps = len(j.Steps), append(j.Steps, s)
 		}
-		key, client := j.StepKey(number), a.endpoints.Client(issued.Request.Endpoint)
+		key, client := j.RequestKey(number, &issued.Request.Request), a.endpoints.Client(issued.Request.Endpoint)
 		q.outstanding++
 		a.calls.Start(func(ctx context.Context) completion {
 			response, err := client.Do(ctx, &issued.Request.Request, key)

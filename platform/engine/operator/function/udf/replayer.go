@@ -34,7 +34,8 @@ func withReplay(r *runner) *replayer {
 
 // newJournal returns the journal of a handler that starts now.
 func (p *replayer) newJournal() *replay.Journal {
-	return &replay.Journal{Clock: p.ctx.Clock(), Seed: p.rng.Uint64(), Entropy: wasmhost.NewEntropy(), Attempt: uint32(p.ctx.Attempt), Module: p.config.Module}
+	return &replay.Journal{Clock: p.ctx.Clock(), Seed: p.rng.Uint64(), Entropy: wasmhost.NewEntropy(), Attempt: uint32(p.ctx.Attempt), Module: p.config.Module,
+		KeysByTarget: true}
 }
 
 // use selects the handler of the next call.

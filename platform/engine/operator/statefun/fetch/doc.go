@@ -24,6 +24,8 @@ type Config struct {
 	Allow []string `json:"allow,omitempty"`
 	// MaxInFlight is how many requests a task has under way; 0: DefaultInFlight.
 	MaxInFlight int `json:"max_in_flight,omitempty"`
+	// SendUncommitted sends requests with side effects before a checkpoint has stored them.
+	SendUncommitted bool `json:"send_uncommitted,omitempty"`
 }
 
 // Limits of requests.

@@ -2,11 +2,13 @@ package fetch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strconv"
 
 	"github.com/weirstream/weir/platform/base/trace"
@@ -38,6 +40,7 @@ type Operator struct {
 	slots  []state.Slot
 	calls  *async.Calls[result]
 	queue  []job
+	gate   async.CommitGate[job]
 	bytes  int64 // of what waits or is under way
 	out    *batch.Builder
 
@@ -78,6 +81,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	o.caller = newCaller(c.Allow, async.Network(ctx, o.env))
 	o.calls = async.New[result](min(c.MaxInFlight, MaxInFlight), ctx.Wake)
+	o.gate.Open(ctx, !c.SendUncommitted)
 	o.out = batch.NewBuilder(functions.Message)
 	if o.keyer, err = functions.NewKeyer(functions.Request, "caller_type", "caller_id"); err != nil {
 		return err
@@ -96,7 +100,7 @@ func (o *Operator) resume() error {
 			if err := json.Unmarshal(value, r); err != nil || len(sub) != 8 {
 				return errors.Join(ErrDamaged, err)
 			}
-			o.enqueue(job{key: key, hash: hash, number: binary.BigEndian.Uint64(sub), size: int64(len(value)), req: r})
+			o.enqueue(job{key: key, hash: hash, number: binary.BigEndian.Uint64(sub), size: int64(len(value)), req: r}, 0)
 		}
 	}
 	for _, f := range waiting {
@@ -106,10 +110,21 @@ func (o *Operator) resume() error {
 	return nil
 }
 
-func (o *Operator) enqueue(j job) {
-	o.queue = append(o.queue, j)
+// enqueue holds a request with side effects until a checkpoint contains it, so that a repetition has the same idempotency key.
+func (o *Operator) enqueue(j job, stored async.Epoch) {
 	o.bytes += j.size
+	if cmp.Or(j.req.Method, http.MethodGet) == http.MethodGet || j.req.Method == http.MethodHead || !o.gate.Hold(j, stored) {
+		o.queue = append(o.queue, j)
+	} else if o.bytes > MaxWaitingBytes {
+		o.gate.Expedite()
+	}
 }
+
+// Committed implements operator.CommitListener.
+func (o *Operator) Committed(c operator.Commit) { o.gate.Committed(c) }
+
+// Publishes implements operator.CommitListener.
+func (o *Operator) Publishes() bool { return false }
 
 // start makes as many calls as there is room for.
 func (o *Operator) start() {
@@ -179,7 +194,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		}
 		o.ctx.State.SetTimer(slot, index)
 		key, hash := o.ctx.State.Key(slot)
-		o.enqueue(job{key: bytes.Clone(key), hash: hash, number: number, size: int64(len(value)), req: r, trace: b.Trace})
+		o.enqueue(job{key: bytes.Clone(key), hash: hash, number: number, size: int64(len(value)), req: r, trace: b.Trace}, o.gate.Epoch())
 	}
 	o.start()
 	o.meter()
@@ -189,6 +204,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 // Woken gives answers to those who asked.
 func (o *Operator) Woken() error {
 	was := o.Status().Full
+	o.queue = o.gate.Release(o.queue)
 	for _, r := range o.calls.Take() {
 		if r.trace.On() { // what it is answered goes by itself
 			if err := o.emit(trace.Context{}); err != nil {
@@ -246,7 +262,7 @@ func (o *Operator) answer(r result) error {
 
 // meter tells how much waits.
 func (o *Operator) meter() {
-	o.ctx.Meter.MessagesWaiting.Store(int64(len(o.queue) + o.calls.Flying()))
+	o.ctx.Meter.MessagesWaiting.Store(int64(len(o.queue) + o.gate.Len() + o.calls.Flying()))
 	o.ctx.Meter.RequestsInFlight.Store(int64(o.calls.Flying()))
 }
 
@@ -261,12 +277,13 @@ func (o *Operator) ending() bool {
 
 // Status implements operator.Async.
 func (o *Operator) Status() operator.Status {
-	return operator.Status{Pending: o.calls.Flying(), Full: o.bytes > MaxWaitingBytes}
+	return operator.Status{Pending: o.calls.Flying() + o.gate.Len(), Full: o.bytes > MaxWaitingBytes}
 }
 
 // Barrier freezes what waits; calls go on beside it.
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	o.forget(b)
+	o.gate.Barrier(b.ID)
 	floor := snapshot.Item{Kind: itemFloor, Key: strconv.Itoa(o.ctx.Task), Data: [][]byte{binary.LittleEndian.AppendUint64(nil, o.floor)}}
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze(), Items: []snapshot.Item{floor}}, nil
 }
@@ -276,6 +293,7 @@ func (o *Operator) Watermark(_ int, w element.Watermark) error { return o.ctx.Ou
 
 // Close gives calls up.
 func (o *Operator) Close() error {
+	o.gate.Close()
 	if o.calls != nil {
 		o.calls.Close()
 	}

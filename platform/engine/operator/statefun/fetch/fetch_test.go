@@ -282,3 +282,23 @@ func TestASilentServerCostsTheTimeoutAndWhatIsWrongIsSaid(t *testing.T) {
 		}
 	}
 }
+
+func TestARequestWaitsUntilACheckpointContainsIt(t *testing.T) {
+	s := serve(t, func(http.ResponseWriter, *http.Request, int) {})
+	r := open(t, Config{Allow: []string{s.URL}})
+	defer r.op.Close()
+	r.op.ctx.Checkpoints = &operator.CheckpointControl{Requested: func(operator.CheckpointRequest) {}}
+	r.op.gate.Open(r.op.ctx, true)
+	r.ask("a", s.URL, 1, time.Minute)
+	if _, err := r.op.Barrier(element.Barrier{ID: 1}); err != nil {
+		t.Fatal(err)
+	}
+	r.ask("b", s.URL, 1, time.Minute)
+	if flying, pending := r.op.calls.Flying(), r.op.Status().Pending; flying != 0 || pending != 2 {
+		t.Fatalf("before the commit, %d of %d requests were sent", flying, pending)
+	}
+	r.op.Committed(operator.Commit{Checkpoint: 1})
+	if got := r.wait(1); string(got[0].Payload) != "p-a" || r.op.Status().Pending != 1 {
+		t.Errorf("got %+v, and %d pending requests", got, r.op.Status().Pending)
+	}
+}

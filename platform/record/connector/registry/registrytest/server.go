@@ -117,9 +117,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	path := strings.Split(strings.Trim(r.URL.Path, "/"), "/")
 	switch {
-	case r.Method == http.MethodGet && len(path) == 3 && path[0] == "schemas" && path[1] == "ids":
+	case r.Method == http.MethodGet && len(path) == 3 && path[0] == "schemas" && (path[1] == "ids" || path[1] == "guids"):
 		for _, have := range s.all {
-			if strconv.Itoa(have.ID) == path[2] {
+			if strconv.Itoa(have.ID) == path[2] || fmt.Sprintf("00000000-0000-0000-0000-%012x", have.ID) == path[2] { // its GUID
 				answer(w, Schema{Text: have.Text, Kind: have.Kind, Needed: have.Needed})
 				return
 			}
