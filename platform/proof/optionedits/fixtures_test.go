@@ -93,6 +93,7 @@ func sourceFixtures() []*fixture {
 				edit{option: "watch", to: "200 ms"},
 				edit{option: "watch", to: ""},
 				edit{option: "min_file_age", to: "10 ms"},
+				edit{option: "on_data_lost", to: "skip"},
 				edit{option: "ordered_names", to: "true"},
 				edit{option: "splits", to: "3"},
 				edit{option: "exact_strings", to: "true"},

@@ -285,7 +285,7 @@ func TestAMistakeInOptionsIsOneThatTryingAgainDoesNotMend(t *testing.T) {
 		}
 	}
 	for _, c := range []struct{ kind, options string }{
-		{"file", `{"path":"-"}`}, {"file", `{"path":"` + folder + `/x.jsonl"}`}, {"topic", `{"topic":"f","key":"kay"}`}, {"topic", `{"topic":"f","codec":"brotli"}`},
+		{"file", `{"path":"-"}`}, {"file", `{"path":"` + folder + `/x.parquet"}`}, {"topic", `{"topic":"f","key":"kay"}`}, {"topic", `{"topic":"f","codec":"brotli"}`},
 	} {
 		if _, err := OpenSink(t.Context(), env, c.kind, json.RawMessage(c.options), rows, connector.SinkPlan{Guarantee: connector.ExactlyOnce}); !errors.Is(err, connector.ErrPermanent) {
 			t.Errorf("sink %s %s: %v", c.kind, c.options, err)

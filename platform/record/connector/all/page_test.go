@@ -44,9 +44,9 @@ Run ` + "`weir connector test FILE`" + ` to test all connections of a pipeline w
 
 // sinkGuarantees is the strongest guarantee of each sink. It is listed here because About requires valid options.
 var sinkGuarantees = map[string]string{
-	"topic": "Exactly-once", "file": "Exactly-once to a directory", "kafka": "Exactly-once", "postgres": "Exactly-once",
+	"topic": "Exactly-once", "file": "Exactly-once", "kafka": "Exactly-once", "postgres": "Exactly-once",
 	"mysql": "Exactly-once", "iceberg": "Exactly-once", "sqlite": "Exactly-once", "redis": "Exactly-once",
-	"elasticsearch": "Exactly-once", "nats": "Exactly-once (opt-in)", "nats-kv": "Exactly-once", "rabbitmq": "At-least-once", "mqtt": "At-least-once",
+	"elasticsearch": "Exactly-once", "nats": "Exactly-once to a stream", "nats-kv": "Exactly-once", "rabbitmq": "At-least-once", "mqtt": "At-least-once",
 	"kinesis": "At-least-once", "http": "At-least-once", "print": "At-least-once", "blackhole": "Discards rows",
 	"postgres-mirror": "Exactly-once", "mysql-mirror": "Exactly-once",
 	"kafka-mirror": "Exactly-once", "iceberg-mirror": "Exactly-once", "topic-mirror": "Exactly-once",

@@ -49,7 +49,7 @@ type lanePosition struct {
 	// Extents is the log of the local files that are no longer recent; see extent. A Fetch contains only its length, as Logged.
 	Extents []byte `json:"extents,omitempty"`
 	Logged  int    `json:"logged,omitempty"`
-	// Version is that of the files that were read completely. It is nil after a file has grown.
+	// Version is that of the files that were read completely. It is nil once a file has been continued.
 	Version *version `json:"version,omitempty"`
 	// Recent are the files that are checked for changes.
 	Recent []recentFile `json:"recent,omitempty"`

@@ -268,6 +268,12 @@ func TestTableWithoutAKeyDoesNotIgnoreCompaction(t *testing.T) {
 		if err := sourceOf(t, r.nc, reader.cfg).CheckHistory(t.Context(), nil, nil); !errors.As(err, new(*connector.HistoryError)) {
 			t.Errorf("a backfill: %v", err)
 		}
+		for _, retracts := range []bool{false, true} {
+			late := &tierReader{tierRig: r, cfg: SourceConfig{NewDecoder: decoders, Retracts: retracts}}
+			if err := late.finish(); errors.As(err, new(*connector.DataLost)) != retracts {
+				t.Errorf("a new reader, of a changelog: %t: %v", retracts, err)
+			}
+		}
 	}
 }
 

@@ -32,7 +32,7 @@ func TestATombstoneWithoutItsDeleteEventDeletesTheRow(t *testing.T) {
 			with["key_format"] = c.keyFormat
 		}
 		got, rejected := decodeRecords(t, with, schema.MustParse("id:"+c.column), format.Record{Key: []byte(c.key)})
-		if strings.Join(got, "") != c.want || rejected > 0 {
+		if strings.Join(got, "") != c.want || (rejected > 0) != (c.want == "") {
 			t.Errorf("key %q: got %q and %d dead letters, want %q", c.key, got, rejected, c.want)
 		}
 	}

@@ -55,7 +55,7 @@ func writerOf(t *testing.T, options string) connector.Writer {
 // The broker stores messages while no client is connected, and redelivers those that no checkpoint contains.
 func TestMessagesAreAcknowledgedAfterACheckpoint(t *testing.T) {
 	s := mqtttest.Shared(t)
-	source, err := sourceOf(t, `"topic":"rows/+"`)
+	source, err := sourceOf(t, `"topic":"rows/+","on_data_lost":"skip"`)
 	if err != nil {
 		t.Fatal(err)
 	}

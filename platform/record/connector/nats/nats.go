@@ -34,8 +34,8 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 var sourceSpec = connector.Spec{
 	Kind: "nats source",
 	Normalize: func(s connector.Settings, _ *schema.Schema) {
-		if s.Text("bounded") != "true" { // splits that have ended have no positions to redistribute
-			s.SetRole(connector.RoleTuning, "splits")
+		if s.Text("bounded") == "true" { // splits that have ended have no positions to redistribute
+			s.SetRole(connector.RoleProgress, "splits")
 		}
 	},
 	Doc: "Reads a JetStream stream exactly once, or subscribes to a subject. If no stream is set, messages published while the pipeline is stopped or restarting are lost.",
@@ -46,7 +46,7 @@ var sourceSpec = connector.Spec{
 		{Name: "start", Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: earliest, Doc: "The position in the stream at which to start if there is no checkpoint.", Choices: []connector.Choice{{Name: earliest}, {Name: latest, Doc: "after the last stored message"}}},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Default: string(connector.FailOnLoss), Doc: "The action to take when messages were removed from the stream before they were read.",
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue and show a warning in the pipeline status"}}},
-		{Name: "splits", Type: connector.Number, Role: connector.RoleProgress, Default: "1", Doc: "The number of splits that read a stream in parallel, up to 64. Each subject belongs to one split."},
+		{Name: "splits", Type: connector.Number, Role: connector.RoleTuning, Default: "1", Doc: "The number of splits that read a stream in parallel, up to 64. Each subject belongs to one split."},
 		{Name: "sleep", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Scale to zero even if a burst or a purge could then cause data_lost: with a subject filter, a size limit, or a maximum age below 10 minutes."},
 		{Name: "bounded", Type: connector.Flag, Role: connector.RoleEnd, Doc: "Stop after the last message that the stream contained when the source started."},
 		metadataField,
