@@ -183,6 +183,7 @@ func sinkFixtures() []*fixture {
 				{option: "roll_bytes", to: "1 kb"}, {option: "roll_interval", to: "20 ms"}, {option: "compression", to: "gzip"}, {option: "success_file_delay", to: "10 ms"},
 				{option: "time_unit", to: "s"}, {option: "null", to: "NA"}, {option: "delimiter", to: ";"}, {option: "spreadsheet", to: "true"},
 				{option: "decimal_comma", to: "true"}, nonFinite, {option: "exact_strings", to: "true"},
+				{option: "delivery", to: "at-least-once"}, {option: "require_marks", to: "true"},
 			},
 		},
 		{
