@@ -39,7 +39,7 @@ func TestForceDoesNotWaitForAFinalCheckpoint(t *testing.T) {
 	defer hang.Store(false)
 	a := startApplication(t)
 	a.apply("counts", "SET 'execution.checkpointing.timeout' = '10 min';"+countView+
-		"CREATE TABLE hook (k STRING) WITH ('connector' = 'http', 'url' = '"+endpoint.URL+"'); INSERT INTO hook SELECT k FROM events;", false)
+		"CREATE TABLE hook (k STRING) WITH ('connector' = 'http', 'url' = '"+endpoint.URL+"', 'wait_for_checkpoint' = 'false'); INSERT INTO hook SELECT k FROM events;", false)
 	for i, command := range []string{"stop counts", "rescale counts --parallelism 3", "delete counts"} {
 		before := hanging.Load()
 		hang.Store(true)
