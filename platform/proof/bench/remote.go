@@ -77,7 +77,7 @@ func remoteRound(ctx context.Context, c *config, address, name string, addresses
 	}
 	defer r.close()
 	width := min(2, addresses)
-	err = r.apply(ctx, fmt.Sprintf("pipeline: bounce\ncheckpoint: {interval: 1s}\nfunctions: {parallelism: %d, remote: [{types: bench.remote/*, url: \"http://%s/statefun\", max_batch: %d}]}\n", width, address, batch))
+	err = r.apply(ctx, fmt.Sprintf("pipeline: bounce\ncheckpoint: {interval: 1s}\nfunctions: {parallelism: %d, remote: [{types: bench.remote/*, url: \"http://%s/statefun\", wait_for_checkpoint: false, max_batch: %d}]}\n", width, address, batch))
 	if err != nil {
 		return err
 	}
@@ -155,8 +155,8 @@ checkpoint: {interval: 1s}
 functions:
   parallelism: 2
   remote:
-    - {types: bench.remote/*, url: "http://%[1]s/statefun"}
-    - {types: bench.neighbour/*, url: "http://%[1]s/%[2]s"}
+    - {types: bench.remote/*, url: "http://%[1]s/statefun", wait_for_checkpoint: false}
+    - {types: bench.neighbour/*, url: "http://%[1]s/%[2]s", wait_for_checkpoint: false}
 `, address, path))
 	if err != nil {
 		return nil, err

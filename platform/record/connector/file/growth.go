@@ -112,6 +112,9 @@ func (l *lane) resized(name string) bool {
 func (l *lane) begin(ctx context.Context) (_ connector.Fetch, ok bool, err error) {
 	f := openFile{Name: l.found[0]}
 	l.found, l.rested = l.found[1:], false
+	if err := l.checkKeyOrder(f.Name); err != nil {
+		return connector.Fetch{}, false, err
+	}
 	if l.source.cfg.Bucket == nil {
 		f.Size = l.sizes[f.Name]
 	}
@@ -131,6 +134,20 @@ func (l *lane) begin(ctx context.Context) (_ connector.Fetch, ok bool, err error
 		l.open = []openFile{f}
 	}
 	return connector.Fetch{}, false, nil
+}
+
+// checkKeyOrder fails if a file has changes that precede those that were read, which they would replace.
+func (l *lane) checkKeyOrder(name string) error {
+	if cfg := &l.source.cfg; !cfg.Keyed || cfg.SkipLoss || l.source.replay.active {
+		return nil
+	}
+	for _, f := range l.recent {
+		if later := unescapeName(f.Name); later > name {
+			return &connector.DataLost{Split: l.source.cfg.Path, Reason: fmt.Sprintf("file %s arrived or grew after %s, so its changes would replace newer ones; "+
+				"rename it so that it sorts last, or set on_data_lost to skip to read it anyway", name, later)}
+		}
+	}
+	return nil
 }
 
 // resume returns the position of the lines that were appended to a file.

@@ -133,3 +133,16 @@ func TestAFileThatEndsWithinALineWaitsLonger(t *testing.T) {
 		t.Errorf("got %v, %v; want %v", found.names, err, want)
 	}
 }
+
+func TestALateFileDoesNotReplaceNewerChanges(t *testing.T) {
+	cfg := SourceConfig{Path: t.TempDir(), Watch: time.Millisecond, Keyed: true}
+	write(t, filepath.Join(cfg.Path, "b.json"), jsonLines(0, 1))
+	f := databasetest.Follow(t, sourceOf(t, "json", cfg), nil)
+	for f.Take(1); !f.Last.Drained; {
+		f.Changes()
+	}
+	write(t, filepath.Join(cfg.Path, "a.json"), jsonLines(0, 1))
+	if _, err := f.Next(f.Ctx); !errors.As(err, new(*connector.DataLost)) {
+		t.Errorf("got %v, want data_lost", err)
+	}
+}
