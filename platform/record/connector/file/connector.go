@@ -207,8 +207,8 @@ var sinkSpec = connector.Spec{
 			"(s3://BUCKET/out/) or an HDFS directory (hdfs://NAMENODE/out/). You can also specify a single local file, or a hyphen (-) for standard output. " +
 			"Standard output is at-least-once, which a pipeline file must declare with guarantee: at_least_once.", Required: true},
 		database.DeliveryField,
-		{Name: "require_marks", Type: connector.Flag, Role: connector.RoleTuning, Automatic: writesToBucket,
-			Doc: "Fails the job if a bucket rejects the sink's marks, instead of logging that a rollback would not be detected. In SQL, enabled automatically."},
+		{Name: "require_marks", Type: connector.Flag, Role: connector.RoleTuning, Safeguard: true, Automatic: writesToBucket,
+			Doc: "Fails the job if a bucket rejects the sink's marks, instead of logging that a rollback would not be detected."},
 		{Name: "format", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The file format. By default, it is inferred from the file extension. If that is not possible, json is used.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.TableFormats)},
 		formatoptions.SchemaField,
 		{Name: "header", Type: connector.Text, Role: connector.RoleEncoding, Doc: "Whether CSV files start with a header line.", Default: "yes", Choices: yesNo},
