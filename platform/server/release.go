@@ -3,15 +3,18 @@ package server
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -40,18 +43,28 @@ func holdingSources(graphs ...*jobgraph.Graph) map[string]source.Config {
 	return sources
 }
 
-// removedSources returns the holding sources of past graphs that the current graph no longer has.
+// removedSources returns the holding sources of past graphs that the current graph no longer has. Their options omit a slot
+// that a current source names.
 func removedSources(current *jobgraph.Graph, past []*jobgraph.Graph) map[string]source.Config {
-	removed := holdingSources(past...)
-	for id := range holdingSources(current) {
+	removed, named := holdingSources(past...), map[string]bool{}
+	for id, c := range holdingSources(current) {
 		delete(removed, id)
+		named[c.TextOption("slot")] = true
+	}
+	for id, c := range removed {
+		if !named[c.TextOption("slot")] {
+			continue
+		}
+		if delete(removed, id); physical.EditOptions(&c.Options, func(options map[string]json.RawMessage) { delete(options, "slot") }) == nil {
+			removed[id] = c
+		}
 	}
 	return removed
 }
 
 // release frees the external resources of a deleted pipeline's sources, and returns warnings about the ones that remain.
 func (s *process) release(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, past []*jobgraph.Graph) []string {
-	return append(s.releaseSources(ctx, p, holdingSources(g), false), s.releaseSources(ctx, p, removedSources(g, past), true)...)
+	return append(s.releaseSources(ctx, p, holdingSources(g)), s.releaseSources(ctx, p, removedSources(g, past))...)
 }
 
 // releaseSavepoint frees the resources that a deleted pipeline kept for a savepoint, once that is deleted too.
@@ -60,15 +73,14 @@ func (s *process) releaseSavepoint(ctx context.Context, sp *catalog.Savepoint) {
 		return
 	}
 	if g, err := s.pipelines.StoredGraph(ctx, sp.Graph); err == nil {
-		s.releaseSources(ctx, &catalog.Pipeline{UID: sp.UID, Namespace: sp.Namespace, Name: sp.Pipeline}, holdingSources(g), true)
+		s.releaseSources(ctx, &catalog.Pipeline{UID: sp.UID, Namespace: sp.Namespace, Name: sp.Pipeline}, holdingSources(g))
 	}
 }
 
 // releaseMark records the last attempt to release the removed sources of a pipeline.
 type releaseMark struct {
-	revision   uint64
-	savepoints bool
-	retry      time.Time // zero after a success
+	revision uint64
+	retry    time.Time // zero after a success
 }
 
 // releaseRemoved frees the resources of sources that a new revision has removed from their pipeline.
@@ -79,8 +91,8 @@ func (s *process) releaseRemoved(ctx context.Context, view *catalog.State, marks
 	})
 	now := s.options.Clock()
 	for p := range view.Pipelines("") {
-		last, mark := marks[p.UID], releaseMark{revision: p.Current.Number, savepoints: view.HasSavepoints(p.UID)}
-		handled := last.revision == mark.revision && last.savepoints == mark.savepoints && (last.retry.IsZero() || now.Before(last.retry))
+		last, mark := marks[p.UID], releaseMark{revision: p.Current.Number}
+		handled := last.revision == mark.revision && (last.retry.IsZero() || now.Before(last.retry))
 		if p.Current.Number == 1 || handled || !revisionSettled(p, now) {
 			continue
 		}
@@ -89,7 +101,7 @@ func (s *process) releaseRemoved(ctx context.Context, view *catalog.State, marks
 			if latest, ok := s.node.View().Pipeline(p.UID); !ok || latest.Current.Number != p.Current.Number {
 				continue
 			}
-			if err != nil || len(s.releaseSources(ctx, p, removedSources(g, past), true)) > 0 {
+			if err != nil || len(s.releaseSources(ctx, p, removedSources(g, past))) > 0 {
 				mark.retry = now.Add(releaseRetry)
 			}
 		}
@@ -107,8 +119,8 @@ func revisionSettled(p *catalog.Pipeline, now time.Time) bool {
 }
 
 // releaseSources frees the resources of the given sources. It logs and returns a warning for each source whose resources remain.
-func (s *process) releaseSources(ctx context.Context, p *catalog.Pipeline, sources map[string]source.Config, former bool) (warnings []string) {
-	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Caller{Namespace: p.Namespace, Former: former}), releaseFor)
+func (s *process) releaseSources(ctx context.Context, p *catalog.Pipeline, sources map[string]source.Config) (warnings []string) {
+	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Caller{Namespace: p.Namespace}), releaseFor)
 	defer cancel()
 	for id, c := range sources {
 		err := s.mayRelease(ctx, p)
@@ -123,8 +135,18 @@ func (s *process) releaseSources(ctx context.Context, p *catalog.Pipeline, sourc
 	return warnings
 }
 
+// keptForSavepoints reports whether a pipeline has ended with savepoints, from which another one may continue. After a revision or
+// a backfill, the pipeline runs on and leaves its savepoints behind, so their slots would retain WAL without a reader.
+func keptForSavepoints(view *catalog.State, p *catalog.Pipeline) bool {
+	_, exists := view.Pipeline(p.UID)
+	if successor, isReplaced := strings.CutSuffix(p.Name, backfill.Suffix); isReplaced && !exists {
+		_, exists = view.PipelineNamed(p.Namespace, successor)
+	}
+	return !exists && view.HasSavepoints(p.UID)
+}
+
 func (s *process) mayRelease(ctx context.Context, p *catalog.Pipeline) error {
-	if s.node.View().HasSavepoints(p.UID) {
+	if keptForSavepoints(s.node.View(), p) {
 		return errors.New("a savepoint of the pipeline still requires these resources")
 	}
 	if err := s.verifyOwner(ctx); err != nil { // a copy of the catalog names the same resources as the original

@@ -100,7 +100,9 @@ func (l *logical) build() (*Plan, []pipelinespec.Problem) {
 		Changes: map[string]bool{}, IDs: map[string]string{}, Reused: map[string]bool{},
 	}}
 	if previous, ok := p.sharesConnections(); ok {
-		p.shareLogs(previous)
+		if problems := p.shareLogs(previous); len(problems) > 0 {
+			return nil, problems
+		}
 		p.groupSinks(previous)
 	}
 	for _, n := range l.nodes {
@@ -159,6 +161,7 @@ type placer struct {
 	places  map[*node]place
 	typed   map[string]*physical.Node // the placed nodes that have their properties, by ID
 	logs    map[*node]string          // the shared log of each source that has one
+	slots   map[*node]string          // the name of its replication slot, if the options specify one
 	letters []letterOutput
 
 	commitGroups map[string][]*node // by commit key

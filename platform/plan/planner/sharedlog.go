@@ -38,28 +38,55 @@ type logGroup struct {
 	members  []*node
 	// continues is set if a member continues at its position, which requires the slot of the previous name.
 	continues bool
+	// unshared is set for a single source that an earlier release has started with a connection of its own.
+	unshared bool
+	// slot is the replication slot that the predecessors named, if any.
+	slot string
 }
+
+// slotOption names the replication slot of a source.
+const slotOption = "slot"
 
 // shareLogs names the log of each source that shares one. The name determines the replication slot.
 //
 // Positions are only comparable within one log, so a source is grouped as its predecessor was, which may be not at
-// all. A new source joins the first group with the same connection.
-func (p *placer) shareLogs(previous *jobgraph.Graph) {
-	p.logs = map[*node]string{}
+// all. A new source joins the first group with the same connection, and is rejected if that would require a second
+// connection to a database.
+func (p *placer) shareLogs(previous *jobgraph.Graph) (problems []pipelinespec.Problem) {
+	p.logs, p.slots = map[*node]string{}, map[*node]string{}
 	groups, taken := p.logGroups(previous), map[string]bool{}
 	for i, g := range groups {
-		name := g.previous
+		if at := slices.IndexFunc(groups[:i], g.sameDatabase); at >= 0 {
+			if problem, isNew := separateLogs(groups[at], g); isNew {
+				problems = append(problems, problem)
+			} else {
+				p.plan.Warnings = append(p.plan.Warnings, problem)
+			}
+		}
+		if g.unshared {
+			continue
+		}
+		name, slot := g.previous, p.slotOf(g)
 		if !g.continues || taken[name] {
 			name = "log." + lineage.Fingerprint(g.members[0].id(), g.previous)[:idHashLength]
 		}
 		taken[name] = true
 		for _, n := range g.members {
-			p.logs[n] = name
-		}
-		if at := slices.IndexFunc(groups[:i], g.sameDatabase); at >= 0 {
-			p.warnOfSeparateLogs(groups[at], g)
+			p.logs[n], p.slots[n] = name, slot
 		}
 	}
+	return problems
+}
+
+// slotOf returns the slot name of a group: the previous one while a member has it, or else that of the first member with one.
+func (l *logical) slotOf(g *logGroup) (slot string) {
+	for _, n := range g.members {
+		_, options := l.sourceOptions(n.source)
+		if name, _ := options[slotOption].(string); name != "" && (slot == "" || name == g.slot) {
+			slot = name
+		}
+	}
+	return slot
 }
 
 func (g *logGroup) sameDatabase(other *logGroup) bool {
@@ -67,20 +94,21 @@ func (g *logGroup) sameDatabase(other *logGroup) bool {
 	return strings.HasPrefix(other.key, database+"\n")
 }
 
-func (p *placer) warnOfSeparateLogs(a, b *logGroup) {
-	hint := "use the same connection options and publication for both sources; after the pipeline is applied, they can be combined only in a new pipeline"
-	if a.key == b.key {
-		hint = "an earlier revision gave the sources separate connections; create a new pipeline to combine them"
+// separateLogs describes two groups that read one database, and reports whether this revision would separate them.
+func separateLogs(a, b *logGroup) (_ pipelinespec.Problem, isNew bool) {
+	hint := "an earlier revision gave the sources separate connections; create a new pipeline to combine them"
+	if isNew = !a.unshared && !b.unshared && (a.previous == "" || b.previous == "" || a.previous == b.previous); isNew {
+		hint = "use the same user, password and TLS options for both sources; if one has start = slot, give both that option and the same slot"
 	}
-	p.plan.Warnings = append(p.plan.Warnings, pipelinespec.Problem{
+	return pipelinespec.Problem{
 		Pos: b.members[0].pos, Hint: hint,
 		Message: fmt.Sprintf("sources %s and %s read the same database through separate connections, so results can reflect partial transactions", a.members[0].name, b.members[0].name),
-	})
+	}, isNew
 }
 
 func (l *logical) logGroups(previous *jobgraph.Graph) (groups []*logGroup) {
 	join := func(n *node, key, name string) *logGroup {
-		at := slices.IndexFunc(groups, func(g *logGroup) bool { return g.key == key && (name == "" || g.previous == name) })
+		at := slices.IndexFunc(groups, func(g *logGroup) bool { return !g.unshared && g.key == key && (name == "" || g.previous == name) })
 		if at < 0 {
 			at, groups = len(groups), append(groups, &logGroup{key: key, previous: name})
 		}
@@ -106,7 +134,9 @@ func (l *logical) logGroups(previous *jobgraph.Graph) (groups []*logGroup) {
 			added = append(added, n)
 		case source.SharedLogOf(old.Config) != "":
 			g := join(n, keys[n], source.SharedLogOf(old.Config))
-			g.continues = g.continues || old.ID == n.id()
+			g.continues, g.slot = g.continues || old.ID == n.id(), lineage.ConnectorOf(old).Settings().Text(slotOption)
+		default:
+			groups = append(groups, &logGroup{key: keys[n], members: []*node{n}, unshared: true})
 		}
 	}
 	for _, n := range added {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -20,6 +21,7 @@ type sharingWorld struct {
 	separate bool // plans without a LogSharing
 	// warnings, if set, receives the hints of the warnings about separate connections.
 	warnings *[]string
+	rejects  bool // the plan must fail because of separate connections
 }
 
 func (w sharingWorld) Before() *jobgraph.Graph     { return w.before }
@@ -44,8 +46,11 @@ func planLogs(t *testing.T, w sharingWorld, tables ...string) (g *jobgraph.Graph
 		in = w.world
 	}
 	plan, problems := planner.Make(script.File, in)
-	if len(problems) > 0 {
-		t.Fatal(problems)
+	if w.rejects != (len(problems) > 0) || w.rejects && !strings.Contains(problems[0].Message, "separate connections") {
+		t.Fatalf("%q: got the problems %v", tables, problems)
+	}
+	if w.rejects {
+		return nil, "", nil
 	}
 	for _, warning := range plan.Warnings {
 		if w.warnings != nil && strings.Contains(warning.Message, "separate connections") {
@@ -65,8 +70,8 @@ func planLogs(t *testing.T, w sharingWorld, tables ...string) (g *jobgraph.Graph
 func TestSourcesOfOneDatabaseShareALog(t *testing.T) {
 	const shop, moved = " 'url' = 'postgres://db/shop'", " 'url' = 'postgres://new/shop'"
 	first, stages, logs := planLogs(t, sharingWorld{},
-		"b"+shop, "c 'hostname' = 'DB', 'database-name' = 'shop'", "d 'url' = 'postgres://db/other'", "e"+shop+", 'slot' = 'mine'", "f"+shop+", 'sslmode' = 'require'")
-	if stages != "bc d e f" || logs["e"] != "" || logs["b"] == logs["d"] {
+		"b"+shop, "c 'hostname' = 'DB', 'database-name' = 'shop'", "d 'url' = 'postgres://db/other'", "e"+shop+", 'slot' = 'mine'", "f"+shop+", 'publication' = 'mine'")
+	if stages != "bcef d" || logs["b"] == logs["d"] {
 		t.Errorf("got the stages %q and the logs %v", stages, logs)
 	}
 
@@ -77,7 +82,7 @@ func TestSourcesOfOneDatabaseShareALog(t *testing.T) {
 	}
 
 	// Positions of different slots cannot be merged.
-	if _, stages, _ = planLogs(t, sharingWorld{before: first}, "b"+shop, "f"+shop); stages != "b f" {
+	if _, stages, _ = planLogs(t, sharingWorld{before: first}, "b"+shop, "d"+shop); stages != "b d" {
 		t.Errorf("got the stages %q", stages)
 	}
 }
@@ -98,14 +103,41 @@ func TestExistingSourcesKeepTheirOwnLog(t *testing.T) {
 	}
 }
 
-func TestSeparateConnectionsToOneDatabaseAreReported(t *testing.T) {
+func TestSeparateConnectionsToOneDatabaseAreRejected(t *testing.T) {
 	const shop = " 'url' = 'postgres://db/shop'"
+	first, _, _ := planLogs(t, sharingWorld{}, "a"+shop, "b"+shop)
+	for _, options := range []string{", 'sslmode' = 'disable'", ", 'start' = 'slot', 'slot' = 'old'"} {
+		planLogs(t, sharingWorld{rejects: true}, "a"+shop, "b"+shop+options)
+		planLogs(t, sharingWorld{rejects: true, before: first}, "a"+shop, "b"+shop+options)
+	}
+
 	var hints []string
-	w := sharingWorld{warnings: &hints}
-	w.before, _, _ = planLogs(t, w, "a"+shop, "b"+shop, "c 'url' = 'postgres://db/other'")
-	w.before, _, _ = planLogs(t, w, "a"+shop, "b"+shop+", 'sslmode' = 'disable'")
-	planLogs(t, w, "a"+shop, "b"+shop)
-	if len(hints) != 2 || !strings.Contains(hints[0], "same connection options") || !strings.Contains(hints[1], "an earlier revision") {
+	released, _, _ := planLogs(t, sharingWorld{separate: true}, "a"+shop, "b"+shop+", 'sslmode' = 'disable'")
+	planLogs(t, sharingWorld{before: released, warnings: &hints}, "a"+shop, "b"+shop+", 'sslmode' = 'disable'")
+	if len(hints) != 1 || !strings.Contains(hints[0], "an earlier revision") {
 		t.Errorf("got the hints %q", hints)
+	}
+}
+
+func TestSourcesShareTheFirstNamedSlot(t *testing.T) {
+	named := func(table string) string {
+		return table + " 'url' = 'postgres://db/shop', 'slot.name' = 'flink_" + table + "'"
+	}
+	var w sharingWorld
+	for _, revision := range []struct {
+		tables []string
+		want   string
+	}{
+		{[]string{"e 'url' = 'postgres://db/shop'", named("b"), named("c")}, "flink_b"},
+		{[]string{named("a"), named("b"), named("c")}, "flink_b"},
+		{[]string{named("a"), named("c")}, "flink_a"},
+	} {
+		g, stages, _ := planLogs(t, w, revision.tables...)
+		for _, c := range physical.Nodes[source.Config](g) {
+			if got := c.TextOption("slot"); got != revision.want || strings.Contains(stages, " ") {
+				t.Errorf("%q: got the slot %q and the stages %q, want %s", revision.tables, got, stages, revision.want)
+			}
+		}
+		w.before = g
 	}
 }

@@ -17,6 +17,7 @@ import (
 func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 	db := postgrestest.Shared(t)
 	kept, removed := db.Table(t, "id bigint PRIMARY KEY"), db.Table(t, "id int PRIMARY KEY")
+	urls := map[string]string{kept: db.URL(), removed: strings.Replace(db.URL(), "127.0.0.1", "localhost", 1)} // so that they do not share a slot
 	w := alone(t)
 	weir := func(input string, args ...string) {
 		t.Helper()
@@ -24,12 +25,12 @@ func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	apply := func(tables ...string) { // sources with different publications do not share a slot
+	apply := func(tables ...string) {
 		t.Helper()
 		text := "SET 'execution.checkpointing.interval' = '200 ms';\n"
 		for _, table := range tables {
-			text += fmt.Sprintf("CREATE TABLE %[1]s (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'postgres-cdc', 'url' = '%[2]s', 'username' = '%[3]s', 'password' = '${secret:shop}', 'table' = '%[1]s', 'publication' = 'weir_%[1]s');\n"+
-				"CREATE MATERIALIZED VIEW all_%[1]s AS SELECT * FROM %[1]s;\n", table, db.URL(), postgrestest.Admin)
+			text += fmt.Sprintf("CREATE TABLE %[1]s (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'postgres-cdc', 'url' = '%[2]s', 'username' = '%[3]s', 'password' = '${secret:shop}', 'table' = '%[1]s', 'publication' = 'weir_%[1]s', 'slot.name' = 'flink_%[1]s');\n"+
+				"CREATE MATERIALIZED VIEW all_%[1]s AS SELECT * FROM %[1]s;\n", table, urls[table], postgrestest.Admin)
 		}
 		file := filepath.Join(t.TempDir(), "slots.sql")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -61,6 +62,7 @@ func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 		t.Errorf("doctor does not report the slots:\n%s", report)
 	}
 
+	weir("", "savepoint", "create", "slots") // the pipeline leaves it behind, so it keeps no slot
 	apply(kept)
 	db.Exec(t, "INSERT INTO "+kept+" VALUES (1), (3000000000)") // the second is out of range for INT
 	await(counts, "1 1")
@@ -83,6 +85,7 @@ func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 	weir("", "pipeline", "delete", "slots", "--yes")
 	await(counts, "1 1")
 	weir("", "savepoint", "delete", "s1")
+	weir("", "savepoint", "delete", "s2")
 	await(counts, "0 0")
 }
 

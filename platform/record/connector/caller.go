@@ -11,9 +11,6 @@ type Caller struct {
 	AdHoc bool
 	// Query accompanies AdHoc. It can be nil.
 	Query *QueryScope
-	// Former is set when a source of an earlier revision or of a savepoint is released. Resources that its
-	// options name explicitly may belong to another source by now.
-	Former bool
 	// Restored is set for a sink of a job that continues from a checkpoint. If its destination is unavailable, it can
 	// postpone connecting until it publishes.
 	Restored bool

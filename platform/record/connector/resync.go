@@ -35,6 +35,8 @@ type TableStatus struct {
 	Phase TablePhase
 	// Detail is the cause of a resync or of staleness.
 	Detail string
+	// Outdated is set while a resync corrects rows that have changed without log records.
+	Outdated bool
 	// Copied and About are the rows of the running snapshot so far, and their estimated total or 0.
 	Copied, About int64
 	// AsOf is the time up to which the table's changes have been read, in microseconds. It is 0 if the log has been read to its

@@ -78,6 +78,21 @@ func (l *sharedLog) clearRepairedLosses() {
 	}
 }
 
+// markOutdatedTables counts a gap for each table whose correction a checkpoint interrupts, so that its results are reported as
+// incomplete until the correction ends.
+func (l *sharedLog) markOutdatedTables() {
+	if l.progress.Snapshot == "" {
+		return
+	}
+	for i, t := range statusFunc(l.progress.Status).list() {
+		m := l.members[min(i, len(l.members)-1)]
+		if s := m.splits[0]; t.Outdated && s.Loss == "" {
+			s.Loss, s.Repairing = t.Detail, true
+			m.ctx.Meter.InputGaps.Add(1)
+		}
+	}
+}
+
 // TakeGapsRepaired reports whether a resync has restored all skipped input since the last call.
 func (o *Operator) TakeGapsRepaired() (repaired bool) {
 	repaired, o.gapsRepaired = o.gapsRepaired, false

@@ -192,6 +192,7 @@ func (l *sharedLog) barrier(b element.Barrier) {
 	l.lastBarrier = b.ID
 	l.tables.barrier(b.ID)
 	l.clearRepairedLosses()
+	l.markOutdatedTables()
 	if l.progress.Snapshot == "" && l.consistentFrom == 0 {
 		l.consistentFrom, l.bulk = b.ID, false // the first changes after a snapshot must not wait
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/element"
 )
 
 func TestATableStreamsOnceTheEndOfItsSnapshotIsCommitted(t *testing.T) {
@@ -40,4 +41,20 @@ func TestATableStreamsOnceTheEndOfItsSnapshotIsCommitted(t *testing.T) {
 	tracker.barrier(3)
 	tracker.commit(3)
 	expect(connector.TableStreaming)
+}
+
+func TestAPartlyCorrectedTableIsIncompleteUntilItsSnapshotEnds(t *testing.T) {
+	m := &Operator{ctx: &operator.Context{Meter: &operator.Meter{}}, splits: []*split{{}}}
+	l := &sharedLog{members: []*Operator{m}, tables: newTableTracker([]*Operator{m}, nil)}
+	correcting := connector.TableStatus{Phase: connector.TableResyncing, Detail: "a cascade", Outdated: true}
+	for _, status := range []connector.TableStatus{correcting, correcting, {Phase: connector.TableStreaming}} {
+		l.progress = connector.LogProgress{
+			Snapshot: status.Detail, Positions: func() []connector.Position { return nil },
+			Status: func() []connector.TableStatus { return []connector.TableStatus{status} },
+		}
+		l.barrier(element.Barrier{})
+		if gaps, repaired := m.ctx.Meter.InputGaps.Load(), m.TakeGapsRepaired(); gaps != 1 || repaired == status.Outdated {
+			t.Errorf("%+v: got %d gaps, repaired: %t", status, gaps, repaired)
+		}
+	}
 }

@@ -17,6 +17,8 @@ const (
 	maxIdleDelay = 20 * time.Second
 	// maxMirrorIdleDelay replaces it in a mirror, whose tables must not wait for each other's locks.
 	maxMirrorIdleDelay = 2 * time.Second
+	// maxRecurringDelay replaces maxCheckpointDelay if the application's ordinary writes cause the snapshots.
+	maxRecurringDelay = 5 * time.Second
 )
 
 // CheckpointDelay limits the time for which a CDC reader prevents checkpoints between two transactions.
@@ -24,6 +26,7 @@ type CheckpointDelay struct {
 	start, lastRows time.Time
 	expired         bool
 	maxIdle         time.Duration // overrides maxIdleDelay
+	limit           time.Duration // overrides maxCheckpointDelay
 }
 
 // Active reports whether checkpoints have to wait. required is true while the results are inconsistent. A delay that has
@@ -37,7 +40,7 @@ func (d *CheckpointDelay) Active(required bool) bool {
 	if d.start.IsZero() {
 		d.start, d.lastRows = now, now
 	}
-	d.expired = d.expired || now.Sub(d.start) > maxCheckpointDelay || now.Sub(d.lastRows) > cmp.Or(d.maxIdle, maxIdleDelay)
+	d.expired = d.expired || now.Sub(d.start) > cmp.Or(d.limit, maxCheckpointDelay) || now.Sub(d.lastRows) > cmp.Or(d.maxIdle, maxIdleDelay)
 	return !d.expired
 }
 
@@ -73,5 +76,8 @@ func (l *Log[T, P]) delaysCheckpoints() bool {
 	if l.Tables[0].Common().Mirrored {
 		l.delay.maxIdle = maxMirrorIdleDelay
 	}
-	return l.delay.Active(l.Shared && (l.atomic || l.Checks.Blocked) && l.Driver.Hold() == connector.BeforeHold)
+	if l.delay.limit = 0; l.recurring && !l.atomic {
+		l.delay.limit = maxRecurringDelay
+	}
+	return l.delay.Active(l.Shared && (l.atomic || l.recurring || l.Checks.Blocked) && l.Driver.Hold() == connector.BeforeHold)
 }

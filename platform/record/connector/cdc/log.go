@@ -54,7 +54,7 @@ type Log[T Member[P], P any] struct {
 	Driver Driver
 	Logger *slog.Logger
 	Tables []T
-	// Shared is set if checkpoints are taken only between transactions, and the receiver accepts table kinds.
+	// Shared is set if checkpoints are taken only between transactions.
 	Shared bool
 	// Once is set if a lost connection cannot be replaced.
 	Once bool
@@ -76,9 +76,10 @@ type Log[T Member[P], P any] struct {
 	outbox  outbox
 	current connector.LogProgress // of the last fetch that was returned
 
-	atomic  bool // checkpoints wait for the running snapshots
-	delay   CheckpointDelay
-	delayed bool // a fetch has reported that checkpoints have to wait
+	atomic    bool // checkpoints wait for the running snapshots
+	recurring bool // they wait only briefly; see ScheduleNext
+	delay     CheckpointDelay
+	delayed   bool // a fetch has reported that checkpoints have to wait
 }
 
 // Open calls open until it succeeds, and records the first position.

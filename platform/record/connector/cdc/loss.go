@@ -34,13 +34,16 @@ func (l *Log[T, P]) Restore(member T, restored, scheduled bool) {
 	t.At.Requested, t.joining = max(t.At.Requested, t.Requested), !restored && t.Requested > t.At.Requested
 }
 
+// causeAdded is the cause of a table's first snapshot.
+const causeAdded = "the table was added"
+
 // Add schedules the first snapshot of a table that joins an existing log.
 func (l *Log[T, P]) Add(member T) {
 	t := member.Common()
 	if t.At.Added = true; t.Mirrored { // the destination can have rows of an earlier definition
 		l.Correct(member, "the table is new or was altered", true)
 	} else if !t.At.Resyncing() {
-		l.Schedule(member, "the table was added", false)
+		l.Schedule(member, causeAdded, false)
 	}
 }
 
@@ -55,17 +58,16 @@ func (l *Log[T, P]) Schedule(member T, cause string, sweep bool) {
 	}
 	sweep = sweep || t.At.Resync.Next != ""
 	t.At.Resync = Resync{Cause: cause, Manual: t.At.Resync.Manual}
-	if sweep && l.Shared {
+	if sweep {
 		t.At.Sweep.Cause = cause
-	} else if sweep {
-		t.Pending.Warning = cause + "; the source takes a new snapshot, but rows whose key no longer exists remain in the results"
 	}
 	member.NoteResync()
 }
 
 // ScheduleNext is like Schedule with a sweep, for a cause that can recur faster than a resync completes. A running resync
-// is followed by another one.
+// is followed by another one. Checkpoints wait only briefly, because the resyncs may never end.
 func (l *Log[T, P]) ScheduleNext(t T, cause string) {
+	l.recurring = l.recurring || !t.Common().Mirrored
 	if at := t.Common().At; at.Resync.Started {
 		at.Resync.Next = cause
 	} else {
@@ -138,7 +140,7 @@ func (l *Log[T, P]) LoseLog(lost *connector.DataLost, restart func() error) erro
 		}
 		if t.Snapshots {
 			l.atomic = true // no table is current, so waiting freezes none
-			l.Schedule(member, lost.Reason, l.Resyncs(member))
+			l.Schedule(member, lost.Reason, true)
 		}
 	}
 	return nil

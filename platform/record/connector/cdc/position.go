@@ -95,7 +95,7 @@ func (l *Log[T, P]) storeTables() {
 // save records the position, and returns the progress up to it.
 func (l *Log[T, P]) save() connector.LogProgress {
 	l.storeTables()
-	l.atomic = l.atomic && l.latest.Snapshot != ""
+	l.atomic, l.recurring = l.atomic && l.latest.Snapshot != "", l.recurring && l.latest.Snapshot != ""
 	l.delayed = l.delaysCheckpoints()
 	shared, restore := l.Driver.Save()
 	tables, at := l.stored, l.Driver.Cursor()
@@ -136,6 +136,7 @@ func (l *Log[T, P]) statusOf(t T) connector.TableStatus {
 		s.Phase, s.Copied, s.About = connector.TableSnapshotting, copied, about
 	case at.Resyncing():
 		s.Phase, s.Copied, s.About, s.Detail = connector.TableResyncing, at.Resync.Copied, about, at.Resync.Cause
+		s.Outdated = !at.Resync.Manual && at.Resync.Cause != causeAdded && !t.Common().Mirrored
 	case at.Replaying:
 		s.Phase = connector.TableSnapshotting
 	}

@@ -136,7 +136,7 @@ func (s *Capture) openLog(ctx context.Context, tables []connector.LogTable, shar
 		r := &tableReader{cfg: &c.cfg, log: l}
 		r.Table = cdc.Table{Name: string(c.cfg.Table), Snapshots: c.cfg.Start == Initial, OnDataLost: c.cfg.OnDataLost, Mirrored: s.mirrored, Requested: c.Latest, At: &r.at.Position}
 		if was := s.previous[c.cfg.Table]; was != nil && !was.unusable {
-			r.table, r.cascades = was.table, was.cascades
+			r.table, r.hasCascades = was.table, was.hasCascades
 		}
 		l.Tables = append(l.Tables, r)
 		l.boundScheduled = l.boundScheduled || c.bound != nil && c.bound.Resnapshot

@@ -8,23 +8,22 @@ import (
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/replication"
-
-	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // InnoDB does not log the changes of foreign key actions. The reader therefore watches the parents, including uncaptured ones.
+
+// The flags of a row event that rule out unlogged actions.
+const (
+	noForeignKeyChecks = 1 << 1
+	logsForeignKeys    = 1 << 4 // USE_SQL_FOREIGN_KEY_F, from MySQL 9.6 on
+)
 
 // cascade is an action that may have run.
 type cascade struct {
 	action  *keyAction
 	deletes bool // it has deleted the child's rows, instead of updating them
-	// afterDDL is set if only a schema change keeps the reader from ruling it out. That causes a resync with any policy.
+	// afterDDL is set if only a schema change keeps the reader from ruling it out. That is no evidence of lost data.
 	afterDDL bool
-}
-
-// followsCascades reports whether cascades affect the table's state. Other tables only get a warning.
-func (r *tableReader) followsCascades() bool {
-	return r.Mirrored || r.OnDataLost == connector.ResyncOnLoss
 }
 
 // loadCascades reads the graph, unless no statement has outdated it.
@@ -32,7 +31,7 @@ func (l *logReader) loadCascades(ctx context.Context) error {
 	if l.graph != nil {
 		return nil
 	}
-	readers := l.Filter(func(r *tableReader) bool { return r.followsCascades() && len(r.cascades) > 0 })
+	readers := l.Filter(func(r *tableReader) bool { return r.hasCascades })
 	if readers == nil {
 		l.graph = &cascadeGraph{}
 		return nil
@@ -56,10 +55,10 @@ func (l *logReader) decodes(m *replication.TableMapEvent) bool {
 	return parent != nil && slices.ContainsFunc(parent.children, func(a *keyAction) bool { return a.onUpdate }) || l.captured(m)
 }
 
-// noteCascades records the actions that a row event can have started.
-func (l *logReader) noteCascades(e *replication.RowsEvent) {
+// noteCascades handles the actions that a row event can have started.
+func (l *logReader) noteCascades(e *replication.RowsEvent) error {
 	switch parent := l.parentOf(e.Table); {
-	case parent == nil, e.Type() == replication.EnumRowsEventTypeInsert:
+	case parent == nil, e.Type() == replication.EnumRowsEventTypeInsert, e.Flags&(noForeignKeyChecks|logsForeignKeys) != 0:
 	case e.Type() == replication.EnumRowsEventTypeDelete:
 		l.noteDelete(parent, false)
 	default:
@@ -68,6 +67,7 @@ func (l *logReader) noteCascades(e *replication.RowsEvent) {
 			return unknown || changesColumn(e, slices.IndexFunc(parent.columns, func(name string) bool { return strings.EqualFold(name, column) }))
 		})
 	}
+	return l.followCascades()
 }
 
 func changesColumn(e *replication.RowsEvent, at int) bool {
@@ -121,7 +121,7 @@ func (l *logReader) noteRenamedParents(ctx context.Context, sql string) error {
 			l.noteUpdate(parent, true, func(string) bool { return true })
 		}
 	}
-	return nil
+	return l.followCascades()
 }
 
 // dropsForeignKey reports whether a clause of ALTER TABLE may remove a foreign key, which the graph then lacks.
@@ -129,19 +129,35 @@ func dropsForeignKey(clause tokens) bool {
 	return clause.accept("DROP") && clause.accept("FOREIGN", "CONSTRAINT")
 }
 
-// followCascades applies on_data_lost to the tables that the recorded actions may have changed.
+// followCascades corrects the tables that the recorded actions may have changed. The actions of an XA transaction wait for its commit.
 func (l *logReader) followCascades() error {
 	cascaded := l.cascaded
 	l.cascaded = nil
 	for _, c := range cascaded {
-		cause := fmt.Sprintf("a foreign key action can have changed rows after a change of table %s, and the binlog omits them", quote(c.action.parent[1]))
 		for _, r := range c.action.child.readers {
-			if l.Resyncs(r) || r.Mirrored && c.afterDDL {
-				l.ScheduleNext(r, cause)
-			} else if r.Mirrored {
-				return l.Blame(r, r.unlogged(cause))
+			if !c.deletes && !slices.ContainsFunc(c.action.columns, r.subject(nil).captures) {
+				continue
+			}
+			cause := fmt.Sprintf("a foreign key action can have changed rows of table %s after a change of table %s, and the binlog omits them", r.table.name, quote(c.action.parent[1]))
+			if xa := r.changes.xa; xa != nil {
+				xa.Cascade = cause
+			} else if err := r.followCascade(cause, c.afterDDL); err != nil {
+				return l.Blame(r, err)
 			}
 		}
+	}
+	return nil
+}
+
+// followCascade takes a new snapshot. on_data_lost applies to a mirror, and to a source without snapshots.
+func (r *tableReader) followCascade(cause string, afterDDL bool) error {
+	switch {
+	case r.Snapshots && (!r.Mirrored || afterDDL || r.log.Resyncs(r)):
+		r.log.ScheduleNext(r, cause)
+	case afterDDL:
+		r.log.Correct(r, cause, true)
+	default:
+		return r.unlogged(cause)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (l *logReader) eachStreaming(do func(*tableReader) error) error {
 
 // connect starts reading the binlog at the position.
 func (l *logReader) connect(ctx context.Context) (err error) {
-	l.current, l.Drained, l.programs, l.graph, l.cascaded = transaction{}, false, nil, nil, nil
+	l.current, l.Drained, l.programs, l.graph = transaction{}, false, nil, nil
 	err = l.withConnection(ctx, func(c *conn) error {
 		if err := l.checkBinlog(ctx, c); err != nil {
 			return err
@@ -114,10 +114,7 @@ func (l *logReader) Follow(ctx context.Context) error {
 	f := l.stream
 	defer f.interrupt(ctx)()
 	f.in.BeforeWait = func() error { return f.renewDeadline(ctx) }
-	if err := l.Collect(ctx, f.in); err != nil {
-		return err
-	}
-	return l.followCascades()
+	return l.Collect(ctx, f.in)
 }
 
 // Step implements cdc.Driver.
@@ -176,7 +173,9 @@ func (l *logReader) take(ctx context.Context, e event) error {
 			return r.learn(ctx, body, e.body)
 		})
 	case *replication.RowsEvent:
-		l.noteCascades(body)
+		if err := l.noteCascades(body); err != nil {
+			return err
+		}
 		return l.eachStreaming(func(r *tableReader) error {
 			if !r.captured(body.Table) {
 				return nil
@@ -193,10 +192,8 @@ func (l *logReader) take(ctx context.Context, e event) error {
 		}
 	default:
 		if e.Header.EventType == replication.XA_PREPARE_LOG_EVENT {
-			for _, r := range l.Tables {
-				r.prepareXA(len(e.body) > 0 && e.body[0] != 0)
-			}
-			l.end()
+			defer l.end()
+			return l.Each(func(r *tableReader) error { return r.prepareXA(len(e.body) > 0 && e.body[0] != 0) })
 		}
 	}
 	return nil
@@ -272,9 +269,6 @@ func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEven
 	case first == "XA":
 		c.changed = true
 		defer l.end()
-		if err := l.loadCascades(ctx); err != nil {
-			return err
-		}
 		return l.eachStreaming(func(r *tableReader) error { return r.finishXA(operand, second == "COMMIT") })
 	case first == "COMMIT":
 		l.end()

@@ -179,7 +179,7 @@ var captureSpec = connector.Spec{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: flinksLatest, Doc: "the Flink alias for latest"}}},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the binlog has expired, or if a statement such as " +
 			"DROP PARTITION does not identify the rows that it deletes. By default, TRUNCATE deletes all rows from the results. If you set this option to fail or skip, TRUNCATE counts as data loss instead.", Default: string(connector.FailOnLoss),
-			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}, cdc.ResyncChoice}},
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot after a gap in the binlog, keep the rows that a statement has changed, and mark the results as incomplete"}, cdc.ResyncChoice}},
 		database.FailOnOverflowField, database.ExactFloatsField, TimeZoneField,
 		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Role: connector.RoleTuning, Doc: notNeeded},
 	}),

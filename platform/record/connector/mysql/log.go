@@ -29,7 +29,7 @@ type logReader struct {
 	// programs is nil until it is needed, and after any statement that may have changed it.
 	programs storedPrograms
 	graph    *cascadeGraph // likewise
-	cascaded []cascade     // since the last fetch
+	cascaded []cascade     // of the current event
 
 	replicationChecked time.Time
 
@@ -46,10 +46,10 @@ type tableReader struct {
 	table *table
 	at    tablePosition
 
-	scan     connector.Reader // of the snapshot; nil if it is not open
-	changes  changes
-	unusable bool     // the table could not be captured when it was last described
-	cascades []string // the foreign keys that were reported
+	scan        connector.Reader // of the snapshot; nil if it is not open
+	changes     changes
+	unusable    bool // the table could not be captured when it was last described
+	hasCascades bool // a foreign key action can delete its rows or change captured columns
 
 	alteredBy string // the latest DDL statement that has been read
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
 
-func TestThePolicyResyncFollowsRandomCascades(t *testing.T) {
+func TestRandomCascadesReachTheResults(t *testing.T) {
 	s, random := mysqltest.Shared(t), rand.New(rand.NewPCG(testseed.Next(t), 0))
-	for round := range 10 {
+	for round := range 12 {
 		tables := []string{s.Table(t, "n bigint PRIMARY KEY, v int UNIQUE, other int")}
 		for range 1 + random.IntN(2) {
 			tables = append(tables, s.Table(t, fmt.Sprintf("n bigint PRIMARY KEY, v int UNIQUE, CONSTRAINT %s_key FOREIGN KEY (v) REFERENCES %[1]s (v) "+
@@ -33,10 +33,12 @@ func TestThePolicyResyncFollowsRandomCascades(t *testing.T) {
 			change += fmt.Sprintf("; ALTER TABLE %s DROP FOREIGN KEY %s_key", leaf, tables[len(tables)-2])
 		case 2:
 			change += "; ALTER TABLE @ ADD first_column int FIRST"
+		case 3:
+			change = "XA START 'x'; " + change + "; XA END 'x'; XA PREPARE 'x'; XA COMMIT 'x'"
 		}
 		var sources []connector.Source
 		for _, table := range captured {
-			sources = append(sources, captureOf(t, CaptureConfig{Table: Name(table), Schema: databasetest.Balances, OnDataLost: connector.ResyncOnLoss}))
+			sources = append(sources, captureOf(t, CaptureConfig{Table: Name(table), Schema: databasetest.Balances}))
 		}
 		r := databasetest.NewLogReplica(t, sources...)
 		apply := func(tick int, sql string) (resynced bool) {
@@ -60,6 +62,22 @@ func TestThePolicyResyncFollowsRandomCascades(t *testing.T) {
 		}
 		r.Kill()
 	}
+}
+
+func TestACascadeStopsASourceWithoutSnapshots(t *testing.T) {
+	s := mysqltest.Shared(t)
+	if s.Rows(t, "SHOW GLOBAL VARIABLES WHERE Variable_name = 'innodb_native_foreign_keys' AND Value = 'OFF'") != nil {
+		t.Skip("the server logs cascades")
+	}
+	parent := s.Table(t, "n bigint PRIMARY KEY")
+	child := s.Table(t, "n bigint PRIMARY KEY, v int, FOREIGN KEY (n) REFERENCES "+parent+" (n) ON DELETE CASCADE")
+	r := databasetest.NewLogReplica(t, captureOf(t, CaptureConfig{Table: Name(child), Schema: databasetest.Balances, Start: Latest}))
+	s.Exec(t, fmt.Sprintf("INSERT INTO %s VALUES (1), (2); SET foreign_key_checks = 0; DELETE FROM %[1]s WHERE n = 2; SET foreign_key_checks = 1; INSERT INTO %s VALUES (1, 5)", parent, child))
+	for !r.Equals(0, []string{"1 5"}) {
+		r.Read()
+	}
+	s.Exec(t, "DELETE FROM "+parent)
+	databasetest.Permanent(t, r.Failure(false), "foreign key action")
 }
 
 func TestALargeXATransactionAppearsOnlyIfItCommits(t *testing.T) {

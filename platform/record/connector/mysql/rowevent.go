@@ -177,9 +177,6 @@ func (r *tableReader) emit(ch change) {
 	case ch.Kind == batch.Truncate:
 		r.Rows.Truncated()
 	case ch.Kind == batch.Delete:
-		if parent := r.log.graph.find(r.table.id()); parent != nil && !c.whole { // XA COMMIT makes its cascades visible
-			r.log.noteDelete(parent, false)
-		}
 		err = r.Rows.Deleted(ch.Values)
 	default:
 		err = r.Rows.Row(ch.Values)

@@ -104,9 +104,9 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 		r.cfg.onAlter()
 	}
 	rewritten := r.rewritten(e, strict)
-	// A cascading foreign key can have been used and dropped by now, in which case warnOfCascades does not find it.
+	// A cascading foreign key can have been used and dropped by now, in which case findCascades does not find it.
 	stale := e.replaced || e.mayDropRows() || slices.ContainsFunc(e.clauses, r.subject(nil).cascading) ||
-		r.followsCascades() && slices.ContainsFunc(e.clauses, dropsForeignKey)
+		r.Snapshots && slices.ContainsFunc(e.clauses, dropsForeignKey)
 	if key := (subject{columns: r.cfg.Key}); stale || len(rewritten) > 0 || e.createsKey(r.cfg.Key) {
 		r.correct(fmt.Sprintf("the statement %.200q", sql), stale || slices.ContainsFunc(rewritten, key.captures))
 	}
@@ -222,8 +222,8 @@ func (l *logReader) withConnection(ctx context.Context, do func(*conn) error) er
 	return do(c)
 }
 
-// warnOfCascades reports foreign keys whose actions change captured rows. InnoDB does not write those changes to the binlog.
-func (r *tableReader) warnOfCascades(ctx context.Context, c *conn) error {
+// findCascades sets hasCascades.
+func (r *tableReader) findCascades(ctx context.Context, c *conn) error {
 	rows, err := c.all(ctx, r.table.createQuery()) // information_schema hides foreign keys from users with only SELECT
 	if numberOf(err) == tableDenied {              // the user has only column privileges
 		return nil
@@ -231,12 +231,7 @@ func (r *tableReader) warnOfCascades(ctx context.Context, c *conn) error {
 	if err != nil {
 		return r.cfg.Server.explain(err)
 	}
-	names := r.subject(nil).cascades(string(rows[0][1]))
-	if len(names) > 0 && !slices.Equal(names, r.cascades) && !r.Mirrored {
-		r.Pending.Warning = fmt.Sprintf("table %s has foreign keys with CASCADE or SET NULL (%s); the binlog omits the changes that they make, so the results can keep deleted or outdated rows; "+
-			"delete or update the rows of this table explicitly", r.table.name, strings.Join(names, ", "))
-	}
-	r.cascades = names
+	r.hasCascades = len(r.subject(nil).cascades(string(rows[0][1]))) > 0
 	return nil
 }
 

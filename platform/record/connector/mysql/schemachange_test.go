@@ -96,28 +96,14 @@ func TestValuesChangedByDDLAreCorrectedByASnapshot(t *testing.T) {
 	s.exec("ALTER TABLE @@@ CHANGE s x char(1), CHANGE x s char(1)")
 	s.replica.Await(s.Follower, `{"n":1,"s":"x"}`)
 	s.replica.CatchUp(s.Follower) // the snapshot blocks DDL until it ends
-	s.exec("CREATE TABLE @@@_new LIKE @@@; INSERT INTO @@@_new (n, s) VALUES (1, 'y'); RENAME TABLE @@@ TO @@@_old, @@@_new TO @@@")
-	if s.replica.Await(s.Follower, `{"n":1,"s":"y"}`); !strings.Contains(s.Warning, "RENAME TABLE") {
-		t.Errorf("warning %q", s.Warning)
-	}
+	s.exec("CREATE TABLE @@@_new LIKE @@@; INSERT INTO @@@_new (n, s) VALUES (2, 'y'); RENAME TABLE @@@ TO @@@_old, @@@_new TO @@@")
+	s.replica.Await(s.Follower, `{"n":2,"s":"y"}`)
 }
 
 func TestADroppedPartitionStopsTheSource(t *testing.T) {
 	s := newScenario(t, "s text")
 	s.exec("ALTER TABLE @@@ PARTITION BY RANGE (n) (PARTITION low VALUES LESS THAN (5), PARTITION high VALUES LESS THAN MAXVALUE); ALTER TABLE @@@ DROP PARTITION low")
 	s.Fails("DROP PARTITION low")
-}
-
-func TestCascadingForeignKeysAreReported(t *testing.T) {
-	s := newScenario(t, "s text, parent bigint, other bigint")
-	s.exec("CREATE TABLE @@@_parent (n bigint PRIMARY KEY); ALTER TABLE @@@ ADD CONSTRAINT deletes FOREIGN KEY (parent) REFERENCES @@@_parent (n) ON DELETE CASCADE, " +
-		"ADD CONSTRAINT harmless FOREIGN KEY (other) REFERENCES @@@_parent (n) ON DELETE SET NULL")
-	for range 2 { // when it is added, and after a restart
-		for !strings.Contains(s.Warning, "SET NULL (deletes)") {
-			s.Changes()
-		}
-		s.whileStopped("DO 0")
-	}
 }
 
 func TestCompressedEventsAreRead(t *testing.T) {
@@ -274,14 +260,14 @@ func TestExpressionsWithEscapesAreEvaluatedAsWritten(t *testing.T) {
 }
 
 func TestDDLThatCanRemoveRowsIsNoticed(t *testing.T) {
-	for want, sql := range map[string]string{
-		"REORGANIZE":  "ALTER TABLE @@@ PARTITION BY LIST (n) (PARTITION p VALUES IN (1), PARTITION q VALUES IN (2)); ALTER TABLE @@@ REORGANIZE PARTITION p, q INTO (PARTITION p VALUES IN (2))",
-		"FOREIGN KEY": "CREATE TABLE @@@_p (n bigint PRIMARY KEY); ALTER TABLE @@@ ADD CONSTRAINT brief FOREIGN KEY (p) REFERENCES @@@_p (n) ON DELETE CASCADE; ALTER TABLE @@@ DROP FOREIGN KEY brief",
+	for _, sql := range []string{
+		"ALTER TABLE @@@ PARTITION BY LIST (n) (PARTITION p VALUES IN (1), PARTITION q VALUES IN (2)); ALTER TABLE @@@ REORGANIZE PARTITION p, q INTO (PARTITION p VALUES IN (2))",
+		"CREATE TABLE @@@_p (n bigint PRIMARY KEY); INSERT INTO @@@_p VALUES (1); ALTER TABLE @@@ ADD CONSTRAINT @@@_brief FOREIGN KEY (n) REFERENCES @@@_p (n) ON DELETE CASCADE; " +
+			"DELETE FROM @@@_p; ALTER TABLE @@@ DROP FOREIGN KEY @@@_brief",
 	} {
-		s := newScenario(t, "s text, p bigint")
-		for s.whileStopped(sql); !strings.Contains(s.Warning, want); {
-			s.Changes()
-		}
+		s := newScenario(t, "s text")
+		s.whileStopped(sql + "; INSERT INTO @@@ VALUES (2, 'b')")
+		s.replica.Await(s.Follower, `{"n":2,"s":"b"}`)
 		_ = s.Close()
 	}
 }

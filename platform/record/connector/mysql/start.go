@@ -105,7 +105,7 @@ func (r *tableReader) describe(ctx context.Context, c *conn) error {
 	if err := r.useTable(ctx, c, t); err != nil {
 		return err
 	}
-	return r.warnOfCascades(ctx, c)
+	return r.findCascades(ctx, c)
 }
 
 // useTable checks that the binlog reports the changes of a table, and plans how its rows are read.

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 	"unsafe"
@@ -219,12 +220,18 @@ func (f *stream) behind() bool { return f.at.before(f.end) }
 // fatal is the error with which a server ends a stream that it cannot continue.
 const fatal = 1236
 
+// binlogSettings occur in the text of a fatal error if the binlog still exists. The server has no other way to tell the causes apart.
+var binlogSettings = []string{"max_allowed_packet", "GTID_MODE"}
+
 // refused parses an error packet: the error number, the SQLSTATE after #, and the message.
 func (s *Server) refused(packet []byte) error {
 	if len(packet) < 9 {
 		return errEvent
 	}
 	number, text := binary.LittleEndian.Uint16(packet[1:]), string(packet[9:])
+	if number == fatal && slices.ContainsFunc(binlogSettings, func(name string) bool { return strings.Contains(text, name) }) {
+		return database.Permanent(nil, "a setting keeps the server at %s from sending its binlog: %s; correct the setting and resume the pipeline, or apply it with --backfill", s.Address(), text)
+	}
 	if number == fatal && !strings.Contains(text, "server_id") && !strings.Contains(text, "server_uuid") {
 		return lostChanges(&connector.DataLost{Split: changesSplit, Reason: "the binlog at the stored position is no longer available: " + text})
 	}

@@ -35,6 +35,8 @@ type prepared struct {
 	Changes []change `json:"changes,omitempty"`
 	Bytes   int      `json:"bytes,omitempty"`
 	Emitted bool     `json:"emitted,omitempty"` // its rows were not held back
+	// Cascade is the cause of a resync at the commit, if the transaction has started a foreign key action.
+	Cascade string `json:"cascade,omitempty"`
 
 	discarded bool // it is too large to be tracked, so its commit causes a resync
 }
@@ -88,14 +90,14 @@ func (r *tableReader) release(xa *prepared) {
 }
 
 // prepareXA ends the first phase of the current transaction, which commits it if onePhase is set.
-func (r *tableReader) prepareXA(onePhase bool) {
+func (r *tableReader) prepareXA(onePhase bool) error {
 	xa := r.changes.xa
 	switch {
 	case xa == nil:
 	case onePhase && xa.discarded:
 		r.correct("a large XA transaction", true)
 	case onePhase:
-		r.release(xa)
+		return r.commitXA(xa)
 	case xa.discarded, len(r.at.Prepared) >= maxPrepared:
 		r.overflow(xa)
 	default:
@@ -104,6 +106,14 @@ func (r *tableReader) prepareXA(onePhase bool) {
 		}
 		r.at.Prepared = append(slices.Clip(r.at.Prepared), *xa)
 	}
+	return nil
+}
+
+func (r *tableReader) commitXA(xa *prepared) error {
+	if r.release(xa); xa.Cascade == "" {
+		return nil
+	}
+	return r.followCascade(xa.Cascade, false)
 }
 
 // finishXA handles XA COMMIT and XA ROLLBACK of a prepared transaction.
@@ -124,7 +134,7 @@ func (r *tableReader) finishXA(xid string, commit bool) error {
 	case len(xa.Changes) > 0 && !slices.Equal(xa.Columns, r.cfg.Schema.Names()):
 		r.correct(fmt.Sprintf("XA transaction %s, which was prepared before the source's columns changed,", xid), true)
 	default:
-		r.release(&xa)
+		return r.commitXA(&xa)
 	}
 	return nil
 }

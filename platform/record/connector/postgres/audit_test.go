@@ -261,7 +261,7 @@ func TestRowsRemovedFromANewPartitionAreNoticed(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			s := newScenario(t, partitionedTable)
 			at := s.change("CREATE TABLE @_more PARTITION OF @ DEFAULT;; INSERT INTO @ VALUES (99, 'c');; "+sql, true).Position()
-			for f := databasetest.Follow(t, captureOf(t, s.cfg), at); !strings.Contains(f.Warning, want); {
+			for f := databasetest.Follow(t, captureOf(t, s.cfg), at); !strings.Contains(readerOf(f).at.Sweep.Cause, want); {
 				f.Changes()
 			}
 		})

@@ -64,6 +64,8 @@ type Capture struct {
 	report chan struct{} // signaled when kept advances
 	bound  *bound        // nil if readers are not held
 
+	keptSlot atomic.Value // the name of the slot in the last checkpoint
+
 	timeColumns []int // see RejectsNullIn
 	// mirrored is set if the tables of the slot can change at any position, including positions that are not checkpointed.
 	mirrored bool
@@ -111,9 +113,11 @@ type logPlace struct {
 	Slot   string `json:"slot"`   // retains the WAL that follows
 	// Substitutes is the slot that the options name, if Slot is used in its place.
 	Substitutes string `json:"substitutes,omitempty"`
-	LSN         string `json:"lsn"`
-	Txn         string `json:"txn,omitempty"` // the commit LSN of that transaction
-	Rows        int    `json:"rows,omitempty"`
+	// Replaces is the slot from which Slot was copied. It is dropped once a checkpoint has this position.
+	Replaces string `json:"replaces,omitempty"`
+	LSN      string `json:"lsn"`
+	Txn      string `json:"txn,omitempty"` // the commit LSN of that transaction
+	Rows     int    `json:"rows,omitempty"`
 	// Started is the server's start time when its WAL was last known to contain LastCommit.
 	Started    string     `json:"started,omitempty"`
 	LastCommit lastCommit `json:"last_commit,omitzero"`
@@ -157,8 +161,8 @@ func (s *Capture) Inform(_ context.Context, at map[string]connector.Position) er
 	if !ok {
 		return nil
 	}
-	_, from, err := parsePlace(p)
-	if err != nil || uint64(from) <= s.kept.Load() {
+	place, from, err := parsePlace(p)
+	if s.keptSlot.Store(place.Slot); err != nil || uint64(from) <= s.kept.Load() {
 		return err
 	}
 	s.kept.Store(uint64(from))

@@ -150,21 +150,21 @@ var captureSpec = connector.Spec{
 		"upsert stream, and Weir keeps the current rows in state. The event time of a change is its transaction's commit time. The server must have " +
 		"wal_level = logical, and the user must have the REPLICATION attribute and the SELECT privilege on the table. A replication slot retains the WAL until its " +
 		"changes have been checkpointed, so the database's disk fills up while the pipeline is stopped. Weir drops the slot when you remove its source or delete its " +
-		"pipeline, provided that the database is reachable and no savepoint requires the slot. If the slot cannot be dropped, the Weir server logs a warning. If you see this warning, or if the slot was created by the weir dev command, drop the slot yourself: find it in pg_replication_slots and run SELECT pg_drop_replication_slot('NAME'). Set max_slot_wal_keep_size to " +
+		"pipeline, provided that the database is reachable. If the slot cannot be dropped, the Weir server logs a warning. If you see this warning, or if the slot was created by the weir dev command, drop the slot yourself: find it in pg_replication_slots and run SELECT pg_drop_replication_slot('NAME'). Set max_slot_wal_keep_size to " +
 		"limit the WAL that a forgotten slot retains. All tables that a pipeline reads from the same database share a slot, and the pipeline's " +
 		"checkpoints contain only complete transactions.",
 	Fields: slices.Concat(address.Fields(), address.HostFields(), []connector.Field{
 		tableField,
 		{Name: "schema_name", Also: []string{"schema-name"}, Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The table's schema, if the table option does not include it."},
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
-		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Role: connector.RoleTuning, Exclusive: true, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If you set this option, the slot is not shared with other tables or pipelines. If another client has created the slot, the source uses a slot with a generated name instead, unless start is slot."},
+		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Role: connector.RoleTuning, Exclusive: true, Public: true, Doc: "The name of the replication slot. By default, a name is generated. If the tables of a database name different slots, they all share the first one. If another client has created the slot, the source uses a slot with a generated name instead, unless start is slot."},
 		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Role: connector.RoleTuning, Public: true, Doc: "The publication that contains the " +
-			"table. It is created if it does not exist. By default, the publication is named after the shared slot. If the slot is not shared, the " +
+			"table. It is created if it does not exist. By default, the tables of a slot share a publication with a generated name. With start = slot, the " +
 			"default name is weir_ followed by the table name."},
 		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Role: connector.RoleSelection, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: string(AtSlot), Doc: "read from the position of an existing replication slot"}}},
 		{Name: "on_data_lost", Type: connector.Text, Role: connector.RoleTuning, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the replication slot or publication is replaced. They are also lost if a partition is removed, because the WAL does not identify the deleted rows. If you set this option to fail or skip, truncating or replacing the table also counts as data loss.", Default: string(connector.FailOnLoss),
-			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed can remain in the results"}, cdc.ResyncChoice}},
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot after a gap in the WAL, keep the rows that a statement has removed, and mark the results as incomplete"}, cdc.ResyncChoice}},
 		database.FailOnOverflowField, database.ExactFloatsField, readExactNumbers,
 		{Name: "plugin", Also: []string{"decoding.plugin.name"}, Type: connector.Text, Role: connector.RoleTuning, Default: "pgoutput", Doc: "The logical decoding output plugin.", Choices: []connector.Choice{{Name: "pgoutput", Doc: "PostgreSQL's built-in plugin"}}},
 	}),
@@ -175,13 +175,18 @@ func aboutCapture(v connector.Values, rows *schema.Schema) (connector.SourceTrai
 	return connector.SourceTraits{Mode: connector.Upsert, Key: cfg.Key}, err
 }
 
-// logKey identifies the slot that a source can share. A slot with an explicit name belongs to its source alone.
+// logKey identifies the slot that a source can share. The planner gives the sources of a slot the same name for it, which it
+// cannot do for an existing slot.
 func logKey(v connector.Values) string {
 	server, err := serverOf(captureSpec, v)
-	if err != nil || v.Text("slot") != "" {
+	if err != nil {
 		return ""
 	}
-	return fmt.Sprintf("%q %s %q", server.Database, server.Identity(v), v.Text("publication"))
+	key := fmt.Sprintf("%q %s", server.Database, server.Identity(v))
+	if Start(v.Text("start")) == AtSlot {
+		key += " " + v.Text("slot")
+	}
+	return key
 }
 
 func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, err error) {
@@ -190,8 +195,8 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	}
 	cfg.Schema, cfg.Table, cfg.Key = rows, tableOf(v), connector.KeyColumns(v.Text("key"), rows)
 	cfg.Slot, cfg.Publication = v.Text("slot"), cmp.Or(v.Text("publication"), database.Short("weir_"+string(cfg.Table), maxName))
-	cfg.DefaultPublication = v.Text("publication") == ""
 	cfg.Start, cfg.OnDataLost = Start(v.Text("start")), connector.LostPolicy(v.Text("on_data_lost"))
+	cfg.DefaultPublication = v.Text("publication") == "" && cfg.Start != AtSlot // the publication must be older than the slot
 	cfg.TruncateLosesData = slices.Contains(v.Given(), "on_data_lost") && cfg.OnDataLost != connector.ResyncOnLoss
 	cfg.FailOnOverflow = v.Flag(connector.FailOnOverflow)
 	cfg.ExactFloats = v.Flag(database.ExactFloatsField.Name)
@@ -205,8 +210,8 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 		return cfg, captureSpec.Fault("slot", "a slot name is required when 'start' is set to 'slot'")
 	case rows == nil:
 		return cfg, captureSpec.Fault("table", "the table's columns must be declared")
-	case cfg.OnDataLost == connector.ResyncOnLoss && (cfg.Start != Initial || cfg.Slot != ""):
-		return cfg, captureSpec.Fault("on_data_lost", "resync requires start = initial, and cannot be combined with the slot option")
+	case cfg.OnDataLost == connector.ResyncOnLoss && cfg.Start != Initial:
+		return cfg, captureSpec.Fault("on_data_lost", "resync requires start = initial")
 	case len(cfg.Key) == 0:
 		return cfg, captureSpec.Fault("key", "the table's primary key must be specified: use PRIMARY KEY (…) NOT ENFORCED in SQL, or set key in a pipeline file")
 	}

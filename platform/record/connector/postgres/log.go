@@ -42,6 +42,7 @@ type logReader struct {
 	confirmed   lsn       // the position to which this reader has advanced the slot
 	confirmedAt time.Time // of the last attempt
 	marked      bool      // the slot's marker has been checked
+	dropFailed  bool      // see dropReplacedSlot
 
 	foreignSlotChecked time.Time
 

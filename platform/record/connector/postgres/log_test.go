@@ -221,3 +221,57 @@ func TestAServerWithoutFreeSlotsIsReported(t *testing.T) {
 func TestCheckpointsWaitForASnapshotWithForeignKeys(t *testing.T) {
 	databasetest.SnapshotWithForeignKeys(t, postgrestest.Shared(t), sharedSlot(t, databasetest.Balances, nil))
 }
+
+func TestANewSnapshotAfterALostSlotDeletesRows(t *testing.T) {
+	s, source := postgrestest.Shared(t), sharedSlot(t, databasetest.Balances, func(c *CaptureConfig) { c.OnDataLost = connector.SkipLoss })
+	table := s.Table(t, balances)
+	s.Exec(t, "INSERT INTO "+table+" VALUES (1, 1), (2, 2)")
+	r, at := databasetest.NewLogReplica(t, source(table)), server(t)
+	err := r.CatchUp()
+	if err == nil {
+		err = at.dropSlot(t.Context(), slotOf(t.Name()))
+	}
+	if s.Exec(t, "DELETE FROM "+table+" WHERE n = 1"); err == nil {
+		err = r.CatchUp()
+	}
+	if err != nil || !r.Equals(0, []string{"2 2"}) {
+		t.Errorf("got %v and the error %v", r.Tables, err)
+	}
+}
+
+func TestARenamedSlotIsDroppedAfterACheckpoint(t *testing.T) {
+	s, source := postgrestest.Shared(t), sharedSlot(t, databasetest.Balances, nil)
+	table := s.Table(t, balances)
+	c := source(table).(*Capture)
+	r := databasetest.NewLogReplica(t, c)
+	slots := func() []string {
+		return s.Rows(t, fmt.Sprintf("SELECT slot_name FROM pg_replication_slots WHERE slot_name IN ('%s', 'a_%s', 'b_%[2]s')", c.own, table))
+	}
+	for n, slot := range []string{"a_" + table, "b_" + table, c.own} {
+		r.Checkpoint()
+		r.Kill()
+		s.Exec(t, fmt.Sprintf("INSERT INTO %s VALUES (%d, 1)", table, n))
+		c.cfg.Slot = slot
+		if r.Restart(); len(slots()) != 2 {
+			t.Fatalf("before a checkpoint, the slots are %v", slots())
+		}
+		for range 2 { // the second reader starts from a checkpoint
+			if err := r.CatchUp(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if databasetest.Same(t, slots(), []string{slot}); r.Total(1) != int64(n+1) {
+			t.Errorf("got %v", r.Tables)
+		}
+	}
+}
+
+func TestAPartitionIsNotReadAsItsParent(t *testing.T) {
+	s := postgrestest.Shared(t)
+	table := s.Table(t, balances)
+	s.Exec(t, fmt.Sprintf("DROP TABLE %s; CREATE TABLE %[1]s (%s) PARTITION BY RANGE (n); CREATE TABLE %[1]s_all PARTITION OF %[1]s DEFAULT", table, balances))
+	source := sharedSlot(t, databasetest.Balances, func(c *CaptureConfig) { c.DefaultPublication = false })
+	parent := source(table)
+	_, err := parent.(connector.LogSource).OpenLog(t.Context(), []connector.LogTable{{Source: parent}, {Source: source(table + "_all")}})
+	databasetest.Permanent(t, err, "only as part of its parent table")
+}

@@ -117,7 +117,7 @@ func (l *logReader) finishCheck(ctx context.Context) error {
 		l.nextPoll = time.Now().Add(pollEvery)
 		time.AfterFunc(pollEvery, l.Wake)
 	}
-	if !l.confirmDue() {
+	if l.dropReplacedSlot(ctx); !l.confirmDue() {
 		return nil
 	}
 	return l.confirm(ctx, c.standbyNames)

@@ -4,11 +4,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // Weir drops a slot only with proof that it belongs to the pipeline. A generated name is such proof, because it contains the
@@ -148,12 +147,31 @@ func (s *Server) dropNamedSlot(ctx context.Context, claim slotClaim) (gone bool,
 	return err == nil && (!o.exists || o.proven()), s.explain(err)
 }
 
-// forgetNamedSlot drops the named slot of a deleted pipeline, or reports why it remains.
-func (s *Server) forgetNamedSlot(ctx context.Context, claim slotClaim) error {
-	if connector.CallerOf(ctx).Former {
-		s.Log.Warn("the source was removed, but its explicitly named replication slot was not dropped; drop the slot if no other source uses it", "slot", claim.slot)
-		return nil
+// dropReplacedSlot drops the pipeline's previous slot after the slot option has changed, because nothing advances it. A source
+// without a shared slot cannot know whether another source uses that slot now.
+func (l *logReader) dropReplacedSlot(ctx context.Context) {
+	old := l.at.Replaces
+	if old == "" || old == l.slot || !l.Shared || l.dropFailed || l.source.keptSlot.Load() != l.at.Slot {
+		return
 	}
+	gone, err := true, error(nil)
+	if old == l.source.own {
+		err = l.server.dropSlot(ctx, old)
+	} else {
+		gone, err = l.server.dropNamedSlot(ctx, claimOf(old, l.source.owner))
+	}
+	if err == nil && gone {
+		err = l.server.releasePublications(ctx, old)
+	}
+	if l.dropFailed = err != nil; l.dropFailed {
+		l.source.warn(fmt.Sprintf("cannot drop the previous replication slot %s, which retains WAL until the source restarts: %v", old, err))
+		return
+	}
+	l.at.Replaces = ""
+}
+
+// forgetNamedSlot drops the named slot of a removed source, or reports why it remains.
+func (s *Server) forgetNamedSlot(ctx context.Context, claim slotClaim) error {
 	gone, err := s.dropNamedSlot(ctx, claim)
 	if err != nil {
 		return err

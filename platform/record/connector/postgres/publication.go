@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -159,7 +160,7 @@ func (r *tableReader) preferredPublication() string {
 	if other, ok := r.log.Find((*tableReader).hasSharedPublication); ok {
 		return other.at.Catalog.Publication.Name // it is not named after the slot if the state comes from a savepoint
 	}
-	return r.log.slot
+	return cmp.Or(r.log.source.own, r.log.slot) // a user's publication can have the name of a named slot
 }
 
 func (r *tableReader) hasSharedPublication() bool {
@@ -232,7 +233,7 @@ func (r *tableReader) tryPublish(ctx context.Context, name string) error {
 				return err
 			}
 			if !p.hasTable {
-				return database.Permanent(nil, "publication %s publishes partition %s only as part of its parent table; set the slot option to read the partition through its own slot and publication", p.Name, t.name)
+				return errPublishedAsParent(p.Name, t)
 			}
 		}
 		if err := r.checkPublication(&p); err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // tablesPerStatement bounds the locks that one ALTER PUBLICATION holds.
@@ -33,7 +35,7 @@ func (l *logReader) publish(ctx context.Context, tables []*tableReader) error {
 			other.publication, done[other] = r.publication, true
 		}
 	}
-	return nil
+	return l.checkPartitions(ctx)
 }
 
 // publishTogether returns the tables that an existing publication contains, after adding the plain ones if it belongs to Weir.
@@ -72,4 +74,30 @@ func (l *logReader) publishTogether(ctx context.Context, name string, tables []*
 		}
 	}
 	return published, nil
+}
+
+// checkPartitions rejects a partition whose changes the slot would attribute to its parent, because of another table's publication.
+func (l *logReader) checkPartitions(ctx context.Context) error {
+	var names [][]byte
+	for _, r := range l.Tables {
+		if !slices.ContainsFunc(names, func(name []byte) bool { return string(name) == r.publication }) {
+			names = append(names, []byte(r.publication))
+		}
+	}
+	return l.Each(func(r *tableReader) error {
+		if !r.table.isPartition || len(names) == 1 {
+			return nil
+		}
+		rows, err := query(ctx, l.side, "SELECT pubname FROM pg_publication_tables WHERE pubname::text = ANY ($1::text[]) AND (schemaname, tablename) IN "+
+			"(SELECT nspname, relname FROM pg_partition_ancestors($2::oid) JOIN pg_class AS c ON c.oid = relid JOIN pg_namespace AS n ON n.oid = relnamespace WHERE c.oid <> $2::oid)",
+			string(arrayText(names)), r.table.oid)
+		if err == nil && len(rows) > 0 {
+			return errPublishedAsParent(string(rows[0][0]), r.table)
+		}
+		return err
+	})
+}
+
+func errPublishedAsParent(publication string, t *table) error {
+	return database.Permanent(nil, "publication %s publishes partition %s only as part of its parent table; filter the parent table instead, or read the partition in another pipeline", publication, t.name)
 }

@@ -179,10 +179,12 @@ func (l *logReader) reset(ctx context.Context, tables []*tableReader) error {
 
 // verify checks that the slot still has the WAL that follows the position, and that no table has changed unnoticed.
 func (l *logReader) verify(ctx context.Context) error {
-	if l.at.Slot != l.slot {
+	l.source.keptSlot.Store(l.at.Slot)
+	if l.dropReplacedSlot(ctx); l.at.Slot != l.slot {
 		if err := l.createMarked(ctx, func() error { return l.copySlot(ctx) }); err != nil {
 			return err
 		}
+		l.at.Replaces, l.dropFailed, l.Tables[0].Pending.Advanced = l.at.Slot, false, true
 	}
 	l.at.Slot, l.at.Substitutes = l.slot, l.substitutes()
 	switch lost, err := l.slotLoss(ctx); {

@@ -51,7 +51,7 @@ func resolve(g *jobgraph.Graph, reported []*weirv1.TableStatus, name string) (ta
 	for _, c := range all {
 		if err := c.config.CheckResync(); err != nil {
 			return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "source %s %v", c.Source, err),
-				"specify another table, or run the query as a new pipeline with 'start' = 'initial' and without the 'slot' option")
+				"specify another table, or run the query as a new pipeline with 'start' = 'initial'")
 		}
 		targets = append(targets, c.ResyncTarget)
 	}

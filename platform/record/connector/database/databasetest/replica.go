@@ -13,6 +13,9 @@ import (
 // Replica is a table that is maintained from changes. Its key is the first column.
 type Replica map[string]string
 
+// unconfirmed precedes a row from a mark until a snapshot repeats it.
+const unconfirmed = "?"
+
 // Await applies the changes of f until the replica has exactly the given rows.
 func (r Replica) Await(f *Follower, want ...string) {
 	f.t.Helper()
@@ -33,8 +36,16 @@ func (r Replica) CatchUp(f *Follower) {
 
 func (r Replica) apply(changes []string) {
 	for _, c := range changes {
-		key, _, _ := strings.Cut(c[1:], ",")
-		if delete(r, key); c[0] != '-' {
+		switch key, _, _ := strings.Cut(c[1:], ","); c[0] {
+		case 'M':
+			for key, row := range r {
+				r[key] = unconfirmed + strings.TrimPrefix(row, unconfirmed)
+			}
+		case 'S':
+			maps.DeleteFunc(r, func(_, row string) bool { return strings.HasPrefix(row, unconfirmed) })
+		case '-':
+			delete(r, key)
+		default:
 			r[key] = c[1:]
 		}
 	}
