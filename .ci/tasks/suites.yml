@@ -81,6 +81,14 @@ tasks:
       - test -x {{.PREFIX}}/bin/initdb || micromamba create --yes --quiet --prefix {{.PREFIX}} --channel conda-forge postgresql=18
       - PATH={{.PREFIX}}/bin:$PATH go test ./platform/record/connector/postgres -count 1
 
+  test:mysql:versions:
+    desc: Test the MySQL connectors with the newest supported version (requires micromamba)
+    vars: {PREFIX: /tmp/weir-mysql9}
+    env: {WEIR_MYSQLD: '{{.PREFIX}}/bin/mysqld', WEIR_MYSQLD_FLAGS: --gtid-mode=ON --enforce-gtid-consistency=ON}
+    cmds:
+      - test -x {{.PREFIX}}/bin/mysqld || micromamba create --yes --quiet --prefix {{.PREFIX}} --channel conda-forge mysql-server=9.6
+      - go test ./platform/record/connector/mysql -count 1
+
   test:topologies:
     desc: 'Run mirrors with random DML, DDL, topologies and failovers (requires MariaDB and the tools of test:postgres): task test:topologies ROUNDS=20'
     deps: [test:postgres]

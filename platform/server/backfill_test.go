@@ -177,6 +177,12 @@ func backfillFrom(e *editing, source backfillSource) {
 	}
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: script("balance > 30")}, nil)
 	check(func(balance int) bool { return balance > 30 })
+	if source.updates { // it must not keep the original's replication slot
+		savepoints := weirv1connect.NewSavepointServiceClient(http.DefaultClient, e.url)
+		if _, err := savepoints.CreateSavepoint(e.ctx, connect.NewRequest(&weirv1.CreateSavepointRequest{Pipeline: "p"})); err != nil {
+			e.t.Fatal(err)
+		}
+	}
 	if source.bounded {
 		write() // a file that the original pipeline has not read
 		write = func() {}

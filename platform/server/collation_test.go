@@ -106,3 +106,26 @@ func (e *editing) compareCollations(db databasetest.Server, options, columns, ke
 		})
 	}
 }
+
+// The first revision is stored without collations, as in earlier releases, because the columns start as plain text.
+func TestDeclaredColumnsSwitchToTheirCollationAtABackfill(t *testing.T) {
+	t.Parallel()
+	db, e := postgresForCDC(t), startEditing(t)
+	table := db.Table(t, "id int PRIMARY KEY, email text")
+	db.Exec(t, "CREATE EXTENSION IF NOT EXISTS citext; INSERT INTO "+table+" VALUES (1, 'ann'), (2, 'Ann')")
+	script := editingSettings + "CREATE TABLE users (id INT, email STRING, PRIMARY KEY (id) NOT ENFORCED) WITH (" +
+		e.databaseOptions("postgres-cdc", db.URL(), postgrestest.Admin, postgrestest.Password, table) + ");" +
+		"CREATE MATERIALIZED VIEW v AS SELECT COUNT(*) AS n FROM users GROUP BY email;"
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil)
+	e.untilReadable("SELECT * FROM v")
+	e.until("SELECT * FROM v", []string{"[1]", "[1]"})
+
+	db.Exec(t, "ALTER TABLE "+table+" ALTER email TYPE citext")
+	for i, edit := range []string{"", "-- edited"} {
+		e.mustApply(&weirv1.ApplyPipelineRequest{File: script + edit}, nil)
+		db.Exec(t, fmt.Sprintf("INSERT INTO %s VALUES (%d, 'ann')", table, 3+i))
+		e.until("SELECT * FROM v", []string{"[1]", fmt.Sprintf("[%d]", 2+i)})
+	}
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: script + "-- edited", Backfill: true}, nil)
+	e.until("SELECT * FROM v", []string{"[4]"})
+}

@@ -70,9 +70,13 @@ func open(ctx context.Context, path string, paths map[string]string, mayStream b
 		return nil, fmt.Errorf("read pipeline: %w", err)
 	}
 	text = frontend.OfFile(text, path)
-	text, problems := frontend.Inferred(text, func(kind string, options json.RawMessage) (connector.Description, error) {
+	describe := func(kind string, options json.RawMessage) (connector.Description, error) {
 		return connectors.Describe(ctx, connectors.Environment{}, jetstream.DefaultNamespace, kind, options)
-	})
+	}
+	if mayStream { // otherwise supplied rows replace the databases
+		text = frontend.Collated(text, nil, describe)
+	}
+	text, problems := frontend.Inferred(text, describe)
 	if len(problems) > 0 {
 		return nil, &ProblemsError{path, problems}
 	}

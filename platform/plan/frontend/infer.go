@@ -30,3 +30,20 @@ func MayInfer(text []byte) (asks bool) {
 	})
 	return asks
 }
+
+// Collated adds the collations of the declared columns of database tables to a SQL script. See sqlfile.WithCollations.
+func Collated(text, previous []byte, describe sqlfile.Describer) []byte {
+	if !IsSQL(text) {
+		return text
+	}
+	return []byte(sqlfile.WithCollations(string(text), string(previous), describe))
+}
+
+// MayCollate reports whether Collated would contact a database.
+func MayCollate(text []byte) (asks bool) {
+	Collated(text, nil, func(string, json.RawMessage) (connector.Description, error) {
+		asks = true
+		return connector.Description{}, nil
+	})
+	return asks
+}

@@ -16,6 +16,15 @@ import (
 // Unlike an option, a comment does not change the configuration of the source.
 const nativeTypeComment = "database type: "
 
+// nativeTypeSeparator precedes nativeTypeComment if a declared column has a comment of its own.
+const nativeTypeSeparator = "; "
+
+// nativeTypeOf returns the native type that the comment of a column records, or an empty string.
+func nativeTypeOf(c syntax.ColumnDefinition) string {
+	_, native, _ := strings.Cut(nativeTypeSeparator+c.Comment, nativeTypeSeparator+nativeTypeComment)
+	return native
+}
+
 // cutLabels removes the labels of an enum from a native type.
 func cutLabels(native string) (rest, labels string) {
 	if from, to := strings.Index(native, " ["), strings.LastIndexByte(native, ']'); 0 < from && from < to {
@@ -53,6 +62,11 @@ func (r *reader) warnAboutNativeTypes(plan *query.Relation, at syntax.Node) {
 	for _, c := range plan.Comparisons() {
 		for _, operand := range c.Operands {
 			column, native := nativeType(plan, operand)
+			if native == unknownType {
+				r.warnWithNote(at, "column "+column+" is compared by bytes, because its collation could not be read from the database",
+					"make sure that the Weir server can read the table, and that you have the deploy role; then apply an existing pipeline with --backfill")
+				continue
+			}
 			effect, hint := comparisonDifference(plan, c, native)
 			if effect == "" {
 				continue
@@ -128,7 +142,7 @@ func nativeType(plan *query.Relation, operand *expr.Node) (column, native string
 	}
 	if t, ok := scanned.Source.(*table); ok && t.definition != nil {
 		for _, c := range t.definition.Columns {
-			if name, ok := strings.CutPrefix(c.Comment, nativeTypeComment); ok && c.Name.Text == column {
+			if name := nativeTypeOf(c); name != "" && c.Name.Text == column {
 				return column, name
 			}
 		}

@@ -70,7 +70,7 @@ func planLogs(t *testing.T, w sharingWorld, tables ...string) (g *jobgraph.Graph
 func TestSourcesOfOneDatabaseShareALog(t *testing.T) {
 	const shop, moved = " 'url' = 'postgres://db/shop'", " 'url' = 'postgres://new/shop'"
 	first, stages, logs := planLogs(t, sharingWorld{},
-		"b"+shop, "c 'hostname' = 'DB', 'database-name' = 'shop'", "d 'url' = 'postgres://db/other'", "e"+shop+", 'slot' = 'mine'", "f"+shop+", 'publication' = 'mine'")
+		"b"+shop, "c 'hostname' = 'DB', 'database-name' = 'shop'", "d 'url' = 'postgres://alias/shop'", "e"+shop+", 'slot' = 'mine'", "f"+shop+", 'publication' = 'mine'")
 	if stages != "bcef d" || logs["b"] == logs["d"] {
 		t.Errorf("got the stages %q and the logs %v", stages, logs)
 	}

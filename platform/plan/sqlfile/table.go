@@ -222,7 +222,7 @@ func (r *reader) bind(t *table) error {
 				return err
 			}
 			f.Type = typ
-			if native, ok := strings.CutPrefix(c.Comment, nativeTypeComment); ok {
+			if native := nativeTypeOf(c); native != "" {
 				f.Collation = collationOf(native)
 			}
 			scope[f.Name] = expr.Column(f.Name, typ)

@@ -181,6 +181,9 @@ func finish(ctx context.Context, parts []*part) error {
 		return err
 	}
 	for _, p := range parts {
+		if err := p.resolveCollisions(ctx); err != nil {
+			return err
+		}
 		if err := p.postpone(ctx); err != nil {
 			return err
 		}

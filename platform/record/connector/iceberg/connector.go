@@ -71,6 +71,7 @@ var sinkSpec = connector.Spec{
 		{Name: "commit_bytes", Type: connector.Size, Role: connector.RoleTuning, Default: "64MiB", Doc: "Commit early once the buffered rows take up this much memory."},
 		{Name: "add_columns", Type: connector.Flag, Role: connector.RoleTuning, Doc: "If the table lacks any of the sink's columns or struct fields, add them as optional columns. Also promote top-level int, float and decimal columns that are too narrow."},
 		{Name: "optional_columns", Type: connector.Text, Role: connector.RoleTuning, Doc: "The columns that are optional in a new table even if the sink's input cannot be null, separated by semicolons. In SQL, the default is all columns that are not declared NOT NULL."},
+		protectColumnsField,
 		{Name: "compaction", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Compact small data files, and rewrite files that contain many deleted rows. Defaults to true if the sink has a key."},
 		{Name: "snapshot_retention", Type: connector.Duration, Role: connector.RoleTuning, Doc: "Expire snapshots that are older than this, and delete the files that no other snapshot " +
 			"references. By default, snapshots never expire."},
@@ -91,7 +92,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg Config, err error)
 	cfg, err = tableConfig(sinkSpec, v, rows)
 	cfg.CommitEvery, cfg.CommitBytes = v.Duration("commit_interval"), int(v.Number("commit_bytes"))
 	cfg.Key, cfg.AddColumns, cfg.Retention = connector.KeyColumns(v.Text("key"), rows), v.Flag("add_columns"), v.Duration("snapshot_retention")
-	cfg.Optional = connector.KeyColumns(v.Text("optional_columns"), rows)
+	cfg.Optional, cfg.ProtectColumns = connector.KeyColumns(v.Text("optional_columns"), rows), v.Flag(protectColumnsField.Name)
 	cfg.Compact = v.Flag("compaction") || !v.Has("compaction") && len(cfg.Key) > 0
 	if err != nil {
 		return cfg, err

@@ -126,3 +126,22 @@ func TestASinkRequiresTheIdentifierFieldsAsItsKey(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUpsertDoesNotClearAnotherWritersColumn(t *testing.T) {
+	for omitted, narrow := range map[string]string{"v": "id:int64,r:struct<x:int64?,y:int64?>?", "r.y": changingColumns} {
+		cfg := Config{Location: "file://" + t.TempDir(), Key: []string{"id"}}
+		const wide = "id:int64,v:int64?,r:struct<x:int64?,y:int64?>?"
+		other := sinkOf(t, cfg, wide, "")
+		commitRows(t, other, 1, `{"id":1,"v":5,"r":{"y":6}}`)
+		commitRows(t, other, 2, `{"id":2,"r":{"x":1}}`)
+		cfg.ProtectColumns = true
+		s := sinkOf(t, cfg, narrow, "")
+		commitRows(t, s, 3, `{"id":2}`, `{"id":3}`)
+		txn := prepare(t, s, openWriter(t, s), 4, `{"id":1}`)
+		if err := s.Publish(t.Context(), txn); !errors.Is(err, connector.ErrUnpublishable) || !strings.Contains(err.Error(), `column "`+omitted+`"`) {
+			t.Errorf("without %s: got the error %v", omitted, err)
+		}
+		s.cfg.ProtectColumns = false
+		mustPublish(t, s, txn)
+	}
+}

@@ -42,6 +42,8 @@ type Config struct {
 	Compact    bool          // merge small files
 	Retention  time.Duration // the age at which snapshots expire; 0 means never
 	Log        *slog.Logger  // required for Compact and Retention
+	// ProtectColumns is the value of protectColumnsField.
+	ProtectColumns bool
 }
 
 // Sink writes to a table.
@@ -261,7 +263,7 @@ func (s *Sink) add(ctx context.Context, d *draft, all []*ask) error {
 	if len(set) == 0 {
 		return nil
 	}
-	operation, err := d.addRows(ctx, files)
+	operation, err := d.addRows(ctx, files, s.cfg.ProtectColumns)
 	if err != nil {
 		return err
 	}

@@ -175,8 +175,8 @@ func encodePositions(path string, rows []int64) (f made, content []byte, err err
 }
 
 // addRows adds the files of transactions to a snapshot in order, deletes the rows that they replace, and returns the
-// snapshot's operation.
-func (d *draft) addRows(ctx context.Context, all []*prepared) (operation table.Operation, err error) {
+// snapshot's operation. protect is the value of protectColumnsField.
+func (d *draft) addRows(ctx context.Context, all []*prepared, protect bool) (operation table.Operation, err error) {
 	var r *replacement
 	if slices.ContainsFunc(all, func(p *prepared) bool { return len(p.Keys) > 0 }) {
 		r = &replacement{rows: map[string][]int64{}}
@@ -187,7 +187,9 @@ func (d *draft) addRows(ctx context.Context, all []*prepared) (operation table.O
 	for _, p := range all {
 		files, err := p.dataFiles(d.base)
 		if err == nil && len(p.Keys) > 0 {
-			err = r.find(ctx, p)
+			if err = r.find(ctx, p); err == nil && protect {
+				err = r.checkOmitted(p)
+			}
 		}
 		if err != nil {
 			return "", err

@@ -191,7 +191,7 @@ func TestPurgedChangesAreDataLoss(t *testing.T) {
 	}
 	refuses("is no longer available")
 	f, _ = next(connector.SkipLoss)
-	databasetest.Same(t, f.Take(2), []string{`+{"n":2,"s":"c"}`, `+{"n":3,"s":"d"}`})
+	databasetest.Replica{`{"n":1`: `{"n":1,"s":"a"}`}.Await(f, `{"n":2,"s":"c"}`, `{"n":3,"s":"d"}`)
 }
 
 func TestChangedColumnsAreNamedInErrors(t *testing.T) {

@@ -119,7 +119,8 @@ var sinkSpec = connector.Spec{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
 			"columns. In SQL, declare a PRIMARY KEY instead."},
-		database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.RoundedColumnsField, TimeZoneField, database.DriverField,
+		database.CreateTableField, database.DeliveryField, database.MarksField, database.ConflictTimeoutField, database.RoundedColumnsField, database.ExactKeysField,
+		TimeZoneField, exactTimesField, database.DriverField,
 	}),
 }
 
@@ -128,9 +129,9 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 		return cfg, err
 	}
 	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("checkpoint_table")), connector.KeyColumns(v.Text("key"), rows)
-	cfg.ConflictTimeout = v.Duration(database.ConflictTimeoutField.Name)
+	cfg.ConflictTimeout, cfg.ExactTimes = v.Duration(database.ConflictTimeoutField.Name), v.Flag(exactTimesField.Name)
 	cfg.RoundedColumns = connector.KeyColumns(v.Text(connector.RoundedColumns), rows)
-	cfg.CreateTable = v.Flag(database.CreateTableField.Name)
+	cfg.CreateTable, cfg.ExactKeys = v.Flag(database.CreateTableField.Name), v.Flag(database.ExactKeysField.Name)
 	if err := cfg.Table.Check(); err != nil {
 		return cfg, sinkSpec.Fault("table", "%v", err)
 	}

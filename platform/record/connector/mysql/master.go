@@ -76,7 +76,7 @@ func parseGTIDs(text string) (gtids, error) {
 
 // master describes the server and checks that its binlog contains row changes.
 func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
-	set, err := globalVariables(ctx, c, "version", "log_bin", "binlog_format", "binlog_row_image", "server_uuid", "gtid_mode")
+	set, err := globalVariables(ctx, c, "version", "log_bin", "binlog_format", "binlog_row_image", "server_uuid", "gtid_mode", "binlog_storage_engine")
 	if err != nil {
 		return nil, s.explain(err)
 	}
@@ -84,9 +84,12 @@ func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
 	switch {
 	case set["log_bin"] == "OFF":
 		return nil, database.Permanent(nil, "the binlog is disabled on the server at %s; restart the server with log_bin = ON, binlog_format = ROW and a server_id", s.Address())
+	case set["binlog_storage_engine"] != "":
+		return nil, database.Permanent(nil, "the server at %s has binlog_storage_engine = %s, but CDC requires binlog files; restart the server without that option",
+			s.Address(), set["binlog_storage_engine"])
 	case set["binlog_format"] != "ROW" && set["binlog_format"] != "":
-		return nil, database.Permanent(nil, "the server at %s has binlog_format = %s, but CDC requires ROW; run SET GLOBAL binlog_format = 'ROW' and reconnect all "+
-			"clients that write to the database", s.Address(), set["binlog_format"])
+		return nil, database.Permanent(nil, "the server at %s has binlog_format = %s, but CDC requires ROW; run SET GLOBAL binlog_format = 'ROW' (in a managed service, change its "+
+			"parameters) and reconnect all clients that write to the database", s.Address(), set["binlog_format"])
 	case !strings.HasPrefix(set["binlog_row_image"], "FULL") && set["binlog_row_image"] != "":
 		return nil, database.Permanent(nil, "the server at %s has binlog_row_image = %s, but CDC requires FULL; run SET GLOBAL binlog_row_image = 'FULL'", s.Address(), set["binlog_row_image"])
 	}

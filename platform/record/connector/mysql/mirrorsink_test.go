@@ -67,3 +67,13 @@ func TestMirrorSinkFollowsTheCaseOfLabels(t *testing.T) {
 		h.Expect("SELECT e, s FROM @.t", label+" "+label)
 	}
 }
+
+func TestAnInvalidEnumValueDoesNotTruncateTheRestOfItsRow(t *testing.T) {
+	for _, key := range []string{"id", ""} {
+		h := mirrorsinktest.New(t, mirrorDestination(t))
+		h.Exec("CREATE TABLE @.t (id int PRIMARY KEY, e enum('a'), s varchar(3))")
+		h.Snapshot(h.Table("t", key, "1 id int32 int", "2 e utf8 enum('a')", "3 s utf8 varchar(9)"), `{"id":1,"e":"","s":"fit"}`, `{"id":2,"e":"","s":"too long"}`)
+		h.Commit("too long")
+		h.Expect("SELECT id, e + 0, s FROM @.t", "1 0 fit")
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/database"
@@ -54,6 +55,8 @@ func (w *mirrorWriter) Queue(ctx context.Context, b *batch.Batch, rows []int32) 
 	for err == nil && len(upserts)+len(deletes) > 0 {
 		if len(deletes) > 0 {
 			deletes = w.removal(b, deletes)
+		} else if err := w.checkLenient(ctx, b, upserts[0], w.session.Run); err != nil {
+			return err
 		} else {
 			upserts = w.insertion(b, upserts)
 		}
@@ -86,18 +89,33 @@ func (w *mirrorWriter) Trim() { w.sql, w.kept, w.gone = nil, nil, nil }
 const lenientInsert = "/*M! SET STATEMENT sql_mode = 'NO_AUTO_VALUE_ON_ZERO' FOR */ INSERT /*+ SET_VAR(sql_mode = 'NO_AUTO_VALUE_ON_ZERO') */"
 
 // hasInvalidEnum reports whether a mirrored row contains the empty string that a source stores for an invalid ENUM value, which
-// strict mode rejects. It returns false if the row also has an unknown label.
+// strict mode rejects.
 func (s *statements) hasInvalidEnum(b *batch.Batch, row int) bool {
-	lacksLabel := func(empty bool) bool {
-		for i, e := range s.columns {
-			c := &b.Columns[i]
-			if e.column.kind == "enum" && c.Type.Kind == schema.Utf8 && !c.Null(row) && (len(c.BytesAt(row)) == 0) == empty && !slices.Contains(labels(e.column.full), c.StringAt(row)) {
-				return true
-			}
+	for i := 0; s.link.mirrors && i < len(s.columns); i++ {
+		if s.columns[i].isInvalidEnum(&b.Columns[i], row) {
+			return true
 		}
-		return false
 	}
-	return s.link.mirrors && lacksLabel(true) && !lacksLabel(false)
+	return false
+}
+
+func (e *encoder) isInvalidEnum(c *frame.Column, row int) bool {
+	return e.column.kind == "enum" && c.Type.Kind == schema.Utf8 && !c.Null(row) && len(c.BytesAt(row)) == 0 && !slices.Contains(labels(e.column.full), "")
+}
+
+// checkLenient has strict mode validate the other values of a row with an invalid ENUM value, and undoes that write.
+func (s *statements) checkLenient(ctx context.Context, b *batch.Batch, row int32, run func(context.Context, string) error) error {
+	if !s.hasInvalidEnum(b, int(row)) {
+		return nil
+	}
+	s.sql = append(s.sql[:0], s.insert...)
+	s.appendRow(b, int(row), true)
+	for _, sql := range []string{"SAVEPOINT weir_strict", string(s.sql) + s.replace, "ROLLBACK TO SAVEPOINT weir_strict"} {
+		if err := run(ctx, sql); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // removeEqualRow builds the statement that deletes one row of a table without a key.

@@ -66,7 +66,7 @@ func TestRandomCascadesReachTheResults(t *testing.T) {
 
 func TestACascadeStopsASourceWithoutSnapshots(t *testing.T) {
 	s := mysqltest.Shared(t)
-	if s.Rows(t, "SHOW GLOBAL VARIABLES WHERE Variable_name = 'innodb_native_foreign_keys' AND Value = 'OFF'") != nil {
+	if logsCascades(t, s) {
 		t.Skip("the server logs cascades")
 	}
 	parent := s.Table(t, "n bigint PRIMARY KEY")

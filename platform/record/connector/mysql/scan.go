@@ -26,6 +26,7 @@ type ScanConfig struct {
 	ExactFloats bool
 	// failOnOverflow is set for the snapshot of a source with database.FailOnOverflowField.
 	failOnOverflow bool
+	upsertKey      []string // of a CDC source
 }
 
 // NewScan returns a source that connects when a split is opened.
@@ -57,7 +58,7 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 	if err != nil {
 		return nil, 0, err
 	}
-	rows, err := o.plan(t, nil)
+	rows, err := o.plan(t, o.cfg.upsertKey)
 	if err != nil {
 		return nil, 0, err
 	}

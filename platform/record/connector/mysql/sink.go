@@ -28,6 +28,10 @@ type SinkConfig struct {
 	ConflictTimeout time.Duration
 	// RoundedColumns is the value of database.RoundedColumnsField.
 	RoundedColumns []string
+	// ExactKeys is the value of database.ExactKeysField.
+	ExactKeys bool
+	// ExactTimes is the value of exactTimesField.
+	ExactTimes bool
 }
 
 // NewSink returns a sink that connects on first use.
@@ -196,6 +200,9 @@ func (l *link) Refusal(err error) error {
 	if errors.Is(err, mysql.ErrPktTooLarge) {
 		return errors.New("the row exceeds the server's max_allowed_packet; increase that setting")
 	}
+	if errors.Is(err, database.ErrRoundedKey) || errors.Is(err, errAmbiguousTime) {
+		return err
+	}
 	var e *mysql.MySQLError
 	if !errors.As(err, &e) {
 		return nil
@@ -204,6 +211,9 @@ func (l *link) Refusal(err error) error {
 	case state == "22", state == "23", state == "45", refusals[e.Number]: // values, constraints, SIGNAL of triggers
 	default:
 		return nil
+	}
+	if e.Number == outOfRange && strings.Contains(e.Message, collisionMark) {
+		return database.ErrKeyCollision
 	}
 	if e.Number == outOfRange && strings.Contains(e.Message, foreignMark) {
 		return database.Conflict{Err: errors.New("the database rejected the row: a row with a different key has the same value in a unique index"), Unique: true}

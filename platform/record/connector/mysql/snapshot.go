@@ -58,7 +58,8 @@ func (r *tableReader) openScan(ctx context.Context, note func(context.Context, *
 	if r.keyless() { // its snapshot has a position of its own
 		return nil
 	}
-	link := &beginning{ordered: &ordered{cfg: &ScanConfig{Server: r.cfg.Server, Table: r.cfg.Table, Schema: r.cfg.Schema, ExactFloats: r.cfg.ExactFloats, failOnOverflow: r.cfg.FailOnOverflow}}, note: note}
+	cfg := &ScanConfig{Server: r.cfg.Server, Table: r.cfg.Table, Schema: r.cfg.Schema, ExactFloats: r.cfg.ExactFloats, failOnOverflow: r.cfg.FailOnOverflow, upsertKey: r.cfg.Key}
+	link := &beginning{ordered: &ordered{cfg: cfg}, note: note}
 	scan := &database.Scan{Table: "table " + string(r.cfg.Table), Log: r.cfg.Server.Log, Count: 1, Time: time.Now().UnixMicro(), Link: func() database.Ordered { return link }}
 	r.scan, err = scan.Open(ctx, connector.Split{ID: "0/1"}, connector.Position(r.at.Copying))
 	link.note = nil

@@ -23,6 +23,7 @@ type statements struct {
 	link    *link
 	insert  string // before the rows
 	replace string // after the rows; empty means append-only
+	respell string // replaces it in Respell
 	remove  string // before the keys
 	columns []*encoder
 	key     []int    // column indexes in the schema; nil means append-only
@@ -32,6 +33,7 @@ type statements struct {
 	schema     *schema.Schema
 	plannedFor []column
 	checkedIn  uint64 // the transaction in which refresh last ran
+	exactKeys  database.ExactKeys
 	kept, gone []int32
 	detached   []int // columns that are written as NULL
 	sql        []byte
@@ -39,6 +41,9 @@ type statements struct {
 
 // foreignMark appears in the error message that rejects a row which would replace a row with another key.
 const foreignMark = "9223372036854775807"
+
+// collisionMark replaces it if the keys differ only in their spelling.
+const collisionMark = "9223372036854775806"
 
 // newStatements checks that the table accepts the rows, and plans the statements.
 func newStatements(l *link, rows *schema.Schema, key []string) (*statements, error) {
@@ -80,8 +85,14 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			return nil, database.Permanent(nil, "the input columns %s do not include the key column %s", rows, name)
 		}
 		s.key, s.names, s.exact = append(s.key, at), append(s.names, quote(name)), append(s.exact, exact[name])
+		if p, ok := s.columns[at].column.precision(at); ok && l.cfg.ExactKeys {
+			s.exactKeys.Add(p, &rows.Fields[at].Type)
+		}
 	}
-	s.replace = " ON DUPLICATE KEY UPDATE " + strings.Join(append([]string{s.same()}, set...), ", ")
+	update := func(exactly bool) string {
+		return " ON DUPLICATE KEY UPDATE " + strings.Join(append([]string{s.same(exactly)}, set...), ", ")
+	}
+	s.replace, s.respell = update(l.cfg.Grouped), update(false)
 	s.remove = "DELETE FROM " + t.name + " WHERE "
 	return s, nil
 }
@@ -140,17 +151,33 @@ func (c *column) exactFormat() string {
 
 // same assigns the first key column. If another unique index matches a row with a different key, the server would
 // overwrite that row, so the expression raises an out-of-range error instead. Such an index can be added at any time.
-func (s *statements) same() string {
+// With exactly, so does a key with another spelling.
+func (s *statements) same(exactly bool) string {
 	first, value := s.names[0], s.names[0]
 	if s.exact[0] != "" {
 		value = "VALUES(" + first + ")"
 	}
-	var equal []string
-	for _, name := range s.names {
+	var equal, spelled []string
+	for i, name := range s.names {
 		equal = append(equal, fmt.Sprintf("%s <=> VALUES(%s)", name, name))
+		if exact := s.exact[i]; exactly && exact != "" {
+			spelled = append(spelled, fmt.Sprintf(exact+" <=> "+exact, name, "VALUES("+name+")"))
+		}
+	}
+	ifEqual := "1"
+	if spelled != nil {
+		ifEqual = fmt.Sprintf("IF(%s, 1, LENGTH(%s) + %s + 2)", strings.Join(spelled, " AND "), first, collisionMark)
 	}
 	// Both results of the outer IF have the column's type, because MariaDB cannot combine a UUID with a number.
-	return fmt.Sprintf("%[1]s = IF(IF(%s, 1, LENGTH(%[1]s) + %[3]s + 1), %s, %[1]s)", first, strings.Join(equal, " AND "), foreignMark, value)
+	return fmt.Sprintf("%[1]s = IF(IF(%s, %s, LENGTH(%[1]s) + %[4]s + 1), %s, %[1]s)", first, strings.Join(equal, " AND "), ifEqual, foreignMark, value)
+}
+
+// Respell implements database.Respeller.
+func (s *statements) Respell(ctx context.Context, b *batch.Batch, rows []int32) error {
+	replace := s.replace
+	defer func() { s.replace = replace }()
+	s.replace = s.respell
+	return s.Write(ctx, b, rows)
 }
 
 // Write writes rows with distinct keys.
@@ -159,11 +186,20 @@ func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) er
 		return err
 	}
 	s.kept, s.gone = database.SplitDeletes(b, rows, s.kept[:0], s.gone[:0])
+	var err error
+	if s.gone, err = s.exactKeys.Check(b, s.kept, s.gone); err != nil {
+		return err
+	}
+	if err := s.checkTimes(b, s.kept); err != nil {
+		return err
+	}
 	alone := !s.link.within
 	kept, gone := s.kept, s.gone
 	for len(kept)+len(gone) > 0 {
 		if len(gone) > 0 {
 			gone = s.removal(b, gone)
+		} else if err := s.checkLenient(ctx, b, kept[0], s.link.Run); err != nil {
+			return err
 		} else {
 			kept = s.insertion(b, kept)
 		}
@@ -200,23 +236,31 @@ func (s *statements) insertion(b *batch.Batch, rows []int32) (rest []int32) {
 		if n > 0 {
 			s.sql = append(s.sql, ',')
 		}
-		s.sql = append(s.sql, '(')
-		for i, e := range s.columns {
-			if i > 0 {
-				s.sql = append(s.sql, ',')
-			}
-			if e.column.made {
-				s.sql = append(s.sql, "DEFAULT"...)
-			} else if slices.Contains(s.detached, i) {
-				s.sql = append(s.sql, null...)
-			} else {
-				s.sql = e.value(s.sql, &b.Columns[i], int(row))
-			}
-		}
-		s.sql = append(s.sql, ')')
+		s.appendRow(b, int(row), false)
 	}
 	s.sql = append(s.sql, s.replace...)
 	return rest
+}
+
+// appendRow appends the values of a row. With validEnums, the first label replaces an invalid ENUM value.
+func (s *statements) appendRow(b *batch.Batch, row int, validEnums bool) {
+	s.sql = append(s.sql, '(')
+	for i, e := range s.columns {
+		if i > 0 {
+			s.sql = append(s.sql, ',')
+		}
+		switch {
+		case e.column.made:
+			s.sql = append(s.sql, "DEFAULT"...)
+		case slices.Contains(s.detached, i):
+			s.sql = append(s.sql, null...)
+		case validEnums && e.isInvalidEnum(&b.Columns[i], row):
+			s.sql = append(s.sql, '1')
+		default:
+			s.sql = e.value(s.sql, &b.Columns[i], row)
+		}
+	}
+	s.sql = append(s.sql, ')')
 }
 
 // removal is like insertion, for deleted rows.

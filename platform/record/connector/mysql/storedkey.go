@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // writtenKey returns the literal for a key that the sink has written. Unlike a lookup key, a string is converted as it was
@@ -75,12 +76,34 @@ func (c *column) storedString(value string) string {
 	return value
 }
 
+// precision returns how the column rounds values, if it does. at is its index in the sink's schema.
+func (c *column) precision(at int) (_ database.Precision, rounds bool) {
+	size, scale := c.modifiers()
+	p := database.Precision{Column: at, Scale: scale}
+	switch {
+	case c.class == moments, c.class == clocks:
+		p.Scale, p.IsTime = size, true
+	case c.kind == "float" && size == 0:
+		p.FloatBits = 32
+	case c.kind == "double" && size == 0:
+		p.FloatBits = 64
+	case c.class != numbers && c.class != floats && c.class != truths:
+		return p, false
+	}
+	return p, true
+}
+
+// modifiers returns the numbers in the column's type, or zeros.
+func (c *column) modifiers() (size, scale int) {
+	_, modifiers, _ := strings.Cut(c.full, "(")
+	_, _ = fmt.Sscanf(modifiers, "%d,%d", &size, &scale) // both are optional
+	return size, scale
+}
+
 // appendStored appends an expression for the value that the column stores when it is given a literal. The server rounds
 // and pads values on insert, but not in comparisons, so a delete would otherwise miss its row.
 func (c *column) appendStored(dst, literal []byte) []byte {
-	var size, scale int
-	_, modifiers, _ := strings.Cut(c.full, "(")
-	_, _ = fmt.Sscanf(modifiers, "%d,%d", &size, &scale) // both are optional
+	size, scale := c.modifiers()
 	if (c.kind == "float" || c.kind == "double") && size > 0 {
 		literal = roundFloat(literal, scale)
 	}

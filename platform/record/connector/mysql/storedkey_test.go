@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
@@ -71,4 +72,14 @@ func TestARunningSinkAdaptsToAnAlteredTable(t *testing.T) {
 	databasetest.Put(t, sink, 3, databasetest.Made(t, columns, whole+`"v":2}`, fraction+`"v":1}`))
 	databasetest.Put(t, sink, 4, databasetest.Made(t, columns, "-"+fraction+`"v":1}`))
 	databasetest.Same(t, s.Rows(t, "SELECT v, extra FROM "+name), []string{"2 5"})
+}
+
+func TestKeysThatTheTableTreatsAsEqualDoNotShareARow(t *testing.T) {
+	s := mysqltest.Shared(t)
+	databasetest.RoundedKeys(t, s, "datetime", "float", func(table string, columns *schema.Schema) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Schema: columns, Key: []string{"k"}, ExactKeys: true})
+	})
+	databasetest.KeyCollisions(t, s, "varchar(9)", func(table string) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"s"}, Grouped: true, ConflictTimeout: databasetest.ConflictTimeout})
+	})
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
+	"fmt"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -151,6 +153,7 @@ type decoder struct {
 	zone  *time.Location
 	json  *json.ValueDecoder // nil for scalar types
 	exact bool               // see database.ExactFloatsField
+	isKey bool
 }
 
 func newDecoder(t *schema.Type, c *column) *decoder {
@@ -184,7 +187,11 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 		}
 	case kind == schema.DateTime && d.zone != nil:
 		if instant, problem := scalar.ParseLocal(text, kind); problem == "" {
-			to.AppendInt(toLocal(instant, d.zone))
+			local := toLocal(instant, d.zone)
+			if d.isKey && toInstant(local, d.zone) != instant { // it would replace the row of the earlier instant
+				return fmt.Errorf("the local time of %s UTC %w", text, errAmbiguousTime)
+			}
+			to.AppendInt(local)
 			return nil
 		}
 	case d.json != nil:
@@ -210,6 +217,7 @@ func newRowReader(t *table, rows *schema.Schema, key []string, exactFloats bool)
 			return nil, nil, err
 		}
 		d := newDecoder(&f.Type, c)
+		d.isKey = slices.Contains(key, f.Name)
 		d.exact = exactFloats && (f.Type.Kind == schema.Bool || f.Type.Kind == schema.Float32 || f.Type.Kind == schema.Float64 && (c.kind == "decimal" || c.kind == "bigint"))
 		r.Columns, columns[i] = append(r.Columns, d), c
 	}

@@ -153,9 +153,9 @@ func TestSkipContinuesWithAReplacedTable(t *testing.T) {
 	s := newScenario(t, plainTable)
 	s.cfg.OnDataLost = connector.SkipLoss
 	f := s.change("CREATE TABLE @_new (LIKE @ INCLUDING ALL); INSERT INTO @_new VALUES (1, 'c'); DROP TABLE @; ALTER TABLE @_new RENAME TO @", false)
-	s.replica.Await(f, rowEleven, `{"n":1,"s":"c"}`)
+	s.replica.Await(f, `{"n":1,"s":"c"}`)
 	s.exec("DELETE FROM @")
-	if s.replica.Await(f, rowEleven); f.Skipped == nil {
+	if s.replica.Await(f); f.Skipped == nil {
 		t.Error("the loss is not reported")
 	}
 }

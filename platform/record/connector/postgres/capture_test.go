@@ -140,7 +140,7 @@ func TestAPositionWhoseWALIsGoneIsDataLoss(t *testing.T) {
 	}
 	refuses("has advanced")
 	anew := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name), Slot: "forgetful", OnDataLost: connector.SkipLoss}), old)
-	databasetest.Same(t, anew.Take(1), []string{`+{"n":1,"s":"a"}`})
+	databasetest.Replica{"gone": "a row that the table lacks"}.Await(anew, `{"n":1,"s":"a"}`)
 	if err := anew.Close(); err != nil {
 		t.Error(err)
 	}
@@ -151,7 +151,7 @@ func TestAPositionWhoseWALIsGoneIsDataLoss(t *testing.T) {
 
 	skip := captureOf(t, CaptureConfig{Table: Name(name), Slot: "forgetful", OnDataLost: connector.SkipLoss})
 	f = databasetest.Follow(t, skip, old)
-	databasetest.Same(t, f.Take(1), []string{`+{"n":1,"s":"a"}`})
+	databasetest.Replica{}.Await(f, `{"n":1,"s":"a"}`)
 	if f.Skipped == nil {
 		t.Error("nobody is told of what was lost")
 	}

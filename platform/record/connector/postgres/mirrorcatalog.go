@@ -61,7 +61,7 @@ func (s *mirrorSession) checkTriggers(ctx context.Context, name database.Name) e
 		return err
 	}
 	return database.Permanent(nil, "%s can change rows in the destination; drop it, set 'enforce_foreign_keys' = 'true' to accept its effects, "+
-		"or have an administrator run: GRANT SET ON PARAMETER session_replication_role TO %s", found[0][0], quote(s.cfg.Server.User))
+		"or connect as a superuser; from PostgreSQL 15 on, an administrator can instead run: GRANT SET ON PARAMETER session_replication_role TO %s", found[0][0], quote(s.cfg.Server.User))
 }
 
 // formattedType matches the results of format_type, but nothing that could extend a statement.

@@ -56,7 +56,9 @@ func publicationQuery(c *pgconn.PgConn) string {
 		columns = "(SELECT json_agg(attname) FROM pg_attribute WHERE attrelid = m.prrelid AND attnum = ANY (m.prattrs))"
 		filter = "CASE WHEN NOT (" + wholly + ") THEN pg_get_expr(m.prqual, m.prrelid) END"
 	}
-	listed := "(" + wholly + " OR EXISTS (SELECT FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = c.oid))"
+	// From PostgreSQL 19 on, the tables that a publication for all tables lists are its exceptions.
+	const member = "EXISTS (SELECT FROM pg_publication_rel WHERE prpubid = p.oid AND (prrelid = c.oid OR p.puballtables AND prrelid IN (SELECT relid FROM pg_partition_ancestors(c.oid))))"
+	listed := "(CASE WHEN p.puballtables THEN NOT " + member + " ELSE " + wholly + " OR " + member + " END)"
 	viaParent := "(c.relispartition AND EXISTS (SELECT FROM pg_partition_ancestors(" + tableOID + ") AS a JOIN pg_class AS c ON c.oid = a.relid WHERE c.oid <> " + tableOID + " AND " + listed + "))"
 	return "SELECT p.oid::text || '/' || p.xmin::text, p.pubowner::text, m.oid::text, p.pubinsert AND p.pubupdate AND p.pubdelete, p.pubtruncate, " +
 		"obj_description(p.oid, 'pg_publication'), pg_has_role(p.pubowner, 'USAGE'), to_jsonb(p) ->> 'pubgencols', " +

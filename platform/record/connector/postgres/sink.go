@@ -29,6 +29,8 @@ type SinkConfig struct {
 	ConflictTimeout time.Duration
 	// RoundedColumns is the value of database.RoundedColumnsField.
 	RoundedColumns []string
+	// ExactKeys is the value of database.ExactKeysField.
+	ExactKeys bool
 }
 
 // NewSink returns a sink that connects on first use.

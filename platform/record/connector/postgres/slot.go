@@ -141,11 +141,12 @@ func (s *Server) slotFault(slot string, err error) error {
 		if !strings.Contains(pg.Message, "wal_level") { // such as a database that does not accept connections yet
 			break
 		}
-		return database.Permanent(err, "logical decoding is disabled on the server at %s (%s); run ALTER SYSTEM SET wal_level = logical and restart the server", s.Address(), pg.Message)
+		return database.Permanent(err, "logical decoding is disabled on the server at %s (%s); run ALTER SYSTEM SET wal_level = logical and restart the server; "+
+			"in a managed service, set its parameter instead, such as rds.logical_replication or cloudsql.logical_decoding", s.Address(), pg.Message)
 	case tooFewSlots:
 		return database.Permanent(err, "the server at %s has no free replication slot: drop an unused slot (SELECT * FROM pg_replication_slots), or raise max_replication_slots", s.Address())
 	case noRight:
-		return database.Permanent(err, "user %q is not allowed to use replication (%s); run ALTER ROLE %s REPLICATION", s.User, pg.Message, quote(s.User))
+		return database.Permanent(err, "user %q is not allowed to use replication (%s); run ALTER ROLE %s REPLICATION, or in Amazon RDS and Aurora, GRANT rds_replication TO %[3]s", s.User, pg.Message, quote(s.User))
 	}
 	return s.explain(err)
 }

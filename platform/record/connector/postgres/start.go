@@ -222,7 +222,8 @@ func (l *logReader) slotLoss(ctx context.Context) (lost *connector.DataLost, err
 	case errors.As(err, &lost):
 		return lost, nil
 	case err == nil && stands > l.lsn:
-		return &connector.DataLost{Reason: fmt.Sprintf("the replication slot has advanced from %s to %s, because another client read it or the restored state is older than the slot", l.lsn, stands)}, nil
+		return &connector.DataLost{Reason: fmt.Sprintf("the replication slot has advanced from %s to %s, because another client read it, the restored state is older than the slot, "+
+			"or pg_upgrade has recreated it", l.lsn, stands)}, nil
 	}
 	return nil, err
 }

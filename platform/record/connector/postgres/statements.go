@@ -20,6 +20,7 @@ type statements struct {
 	link           *link
 	schema         *schema.Schema
 	insert, remove string
+	respell        string // replaces insert in Respell
 	byKey          string // joins the table, as t, with arrays of keys
 	renumbered     string // see renumberedRows
 	updateFirst    string // see updateOrInsert
@@ -31,6 +32,7 @@ type statements struct {
 	outdated  bool // the table may have been altered
 	replanned bool // and no statement has run since
 
+	exactKeys  database.ExactKeys
 	kept, gone []int32
 	detached   []int // columns that are written as NULL
 	values     [][]byte
@@ -98,6 +100,9 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			s.insert += fmt.Sprintf(" WHERE record_image_ne(%s, %s)", rowOf("t", updated), rowOf("EXCLUDED", updated))
 		}
 	}
+	if s.respell = s.insert; l.cfg.Grouped {
+		s.insert += sameSpelling(columns, key)
+	}
 	same := []string{t.typeCheck()}
 	arrays = arrays[:0]
 	for i, name := range key {
@@ -106,6 +111,9 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			return nil, database.Permanent(nil, "the input columns %s do not include the key column %s", rows, name)
 		}
 		s.key = append(s.key, at)
+		if p, ok := columns[name].precision(at); ok && l.cfg.ExactKeys {
+			s.exactKeys.Add(p, &rows.Fields[at].Type)
+		}
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
 		given := columns[name].withoutExcessSpaces(fmt.Sprintf("r.c%d", i+1))
 		same = append(same, fmt.Sprintf("t.%s = %s::%s", columns[name].kind.operand(name), given, columns[name].keyType()))
@@ -158,6 +166,10 @@ func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) er
 		}
 	}
 	s.kept, s.gone = database.SplitDeletes(b, rows, s.kept[:0], s.gone[:0])
+	var err error
+	if s.gone, err = s.exactKeys.Check(b, s.kept, s.gone); err != nil {
+		return err
+	}
 	if s.link.cfg.ExactNumbers {
 		if err := s.checkIntegers(b, s.kept); err != nil {
 			return err
@@ -228,12 +240,15 @@ func isUnknownObject(pg *pgconn.PgError) bool {
 
 // refusal returns the reason why the database rejected a row, or nil if the error has another cause.
 func refusal(err error) error {
-	if errors.Is(err, errDeleteNotPermitted) || errors.Is(err, errRounded) || errors.Is(err, errRenumbered) {
+	if errors.Is(err, errDeleteNotPermitted) || errors.Is(err, errRounded) || errors.Is(err, errRenumbered) || errors.Is(err, database.ErrRoundedKey) {
 		return err
 	}
 	var pg *pgconn.PgError
 	if !errors.As(err, &pg) || !causedByRow(pg) {
 		return nil
+	}
+	if pg.Code == invalidText && strings.Contains(pg.Message, collisionMark) {
+		return database.ErrKeyCollision
 	}
 	text := pg.Message
 	if pg.Detail != "" {

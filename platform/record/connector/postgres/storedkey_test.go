@@ -49,3 +49,14 @@ func TestADomainDoesNotTruncateAKey(t *testing.T) {
 	}
 	databasetest.Same(t, s.Rows(t, "SELECT v FROM "+name), []string{"1"})
 }
+
+func TestKeysThatTheTableTreatsAsEqualDoNotShareARow(t *testing.T) {
+	s := postgrestest.Shared(t)
+	s.Exec(t, "CREATE EXTENSION IF NOT EXISTS citext")
+	databasetest.RoundedKeys(t, s, "timestamp", "real", func(table string, columns *schema.Schema) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Schema: columns, Key: []string{"k"}, ExactKeys: true})
+	})
+	databasetest.KeyCollisions(t, s, "citext", func(table string) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"s"}, Grouped: true, ConflictTimeout: databasetest.ConflictTimeout})
+	})
+}

@@ -80,3 +80,13 @@ func TestASlotThatTimedOutIsLost(t *testing.T) {
 		t.Errorf("got %v, want a loss", err)
 	}
 }
+
+// The test writes the catalog row of PostgreSQL 19's FOR ALL TABLES EXCEPT.
+func TestAnExceptedTableIsRejected(t *testing.T) {
+	s := postgrestest.Shared(t)
+	table := s.Table(t, "n bigint PRIMARY KEY, s text")
+	s.Exec(t, "CREATE PUBLICATION "+table+" FOR TABLE "+table+"; UPDATE pg_publication SET puballtables = true WHERE pubname = '"+table+"'")
+	defer s.Exec(t, "DROP PUBLICATION "+table)
+	_, err := captureOf(t, CaptureConfig{Table: Name(table), Publication: table}).Open(t.Context(), connector.Split{ID: changesSplit}, nil)
+	databasetest.Permanent(t, err, "does not contain the table")
+}

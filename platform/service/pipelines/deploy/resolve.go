@@ -94,7 +94,7 @@ func (d definition) asItRan() *definition {
 // resolve returns the definition of a submitted text, which continues the pipeline with the same name. It reports errors
 // in the text as a *ProblemsError.
 func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string, flags replanning) (*definition, error) {
-	in, err := s.complete(ctx, namespace, savepoint, []byte(text))
+	in, err := s.complete(ctx, namespace, savepoint, []byte(text), flags.backfill)
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +161,7 @@ func (s *Service) define(ctx context.Context, in submission) (_ *definition, err
 	}
 	d.compiled = d.compiled.At(widthOf(old))
 	d.rescaling = s.rescalingOf(ctx, old, d.compiled)
-	d.sameScript, err = s.hasOrigin(ctx, old, in.origin)
+	d.sameScript, err = s.hasOrigin(ctx, old, &in)
 	return d, err
 }
 

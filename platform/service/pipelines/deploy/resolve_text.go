@@ -13,7 +13,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -38,7 +37,7 @@ type replanning struct {
 // complete makes a SQL script self-contained, so that a revision does not change with the catalog or with external
 // systems. It adds the types of UDFs, the definitions of persistent tables, and inferred columns. This is the only
 // place that changes a text.
-func (s *Service) complete(ctx context.Context, namespace, savepoint string, text []byte) (submission, error) {
+func (s *Service) complete(ctx context.Context, namespace, savepoint string, text []byte, backfill bool) (submission, error) {
 	known := s.worldOf(ctx, topics.Namespace(namespace))
 	in := submission{namespace: namespace, typed: frontend.Typed(text, known.Module)}
 	if known.err != nil {
@@ -62,7 +61,7 @@ func (s *Service) complete(ctx context.Context, namespace, savepoint string, tex
 	if err != nil {
 		return in, err
 	}
-	inferred, err := s.InferAfter(ctx, known.namespace, in.withTables, previous)
+	inferred, err := s.InferAfter(ctx, known.namespace, in.withTables, previous, backfill)
 	in.attributeProblems(err)
 	in.origin = originComment(in.withTables, inferred)
 	in.text = slices.Concat(inferred, []byte(in.origin))
@@ -87,9 +86,9 @@ func (s *Service) withViewTables(ctx context.Context, namespace string, script [
 }
 
 // previousScript returns the stored script of the savepoint, or else of the pipeline that a script updates. It returns nil if
-// there is none, or if the script infers no columns.
+// there is none, or if the script infers nothing.
 func (s *Service) previousScript(ctx context.Context, namespace, savepoint string, script []byte) ([]byte, error) {
-	if !frontend.MayInfer(script) {
+	if !frontend.MayInfer(script) && !frontend.MayCollate(script) {
 		return nil, nil
 	}
 	state := s.Catalog()
@@ -118,13 +117,13 @@ func originComment(script, inferred []byte) string {
 	return fmt.Sprintf("\n-- Digest of the script without inferred columns: %.16s\n", jobgraph.DigestOf(script))
 }
 
-// hasOrigin reports whether a pipeline runs a script that ends with an origin comment.
-func (s *Service) hasOrigin(ctx context.Context, p *catalog.Pipeline, origin string) (bool, error) {
-	if origin == "" {
+// hasOrigin reports whether a pipeline runs a script that differs from a submission only in what was inferred.
+func (s *Service) hasOrigin(ctx context.Context, p *catalog.Pipeline, in *submission) (bool, error) {
+	if in.origin == "" {
 		return false, nil
 	}
-	running, err := s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
-	return bytes.HasSuffix(running, []byte(origin)), err
+	running, err := s.StoredText(ctx, p.Current.Graph, p.Current.Spec)
+	return bytes.HasSuffix(running, []byte(in.origin)) || bytes.Equal(running, in.withTables), err
 }
 
 func misplaced(f *pipelinespec.Pipeline, at pipelinespec.Pos, hint, format string, args ...any) error {

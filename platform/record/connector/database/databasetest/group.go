@@ -17,14 +17,16 @@ type storedChunks [][]byte
 // Load implements connector.ChunkLoader.
 func (c storedChunks) Load(context.Context) ([][]byte, error) { return c, nil }
 
-// PrepareChanges prepares a transaction from changes of the form n:s for an upsert, or -n for a delete.
+// PrepareChanges prepares a transaction from changes of the form n:s for an upsert, or -n or -n:s for a delete.
 func PrepareChanges(t *testing.T, w connector.Writer, id uint64, changes string) connector.Transaction {
 	t.Helper()
 	for change := range strings.FieldsSeq(changes) {
 		n, s, _ := strings.Cut(change, ":")
 		line := fmt.Sprintf(`{"n":%s,"s":%q}`, n, s)
 		if key, deletes := strings.CutPrefix(n, "-"); deletes {
-			line = `-{"n":` + key + `}`
+			if line = `-{"n":` + key + `}`; s != "" {
+				line = fmt.Sprintf(`-{"n":%s,"s":%q}`, key, s)
+			}
 		}
 		b := Made(t, Schema, line)
 		if err := w.Write(b); err != nil {

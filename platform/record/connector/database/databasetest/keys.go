@@ -1,6 +1,8 @@
 package databasetest
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -14,4 +16,48 @@ func InsertTwoAndDeleteOne(t *testing.T, sink connector.Sink, columns *schema.Sc
 	first := `{"k":` + deleted + `,"v":1}`
 	Same(t, Put(t, sink, 1, Made(t, columns, first, `{"k":`+kept+`,"v":2}`)), nil)
 	Same(t, Put(t, sink, 2, Made(t, columns, "-"+first)), nil)
+}
+
+// RoundedKeys checks that a key which its column would round neither replaces nor deletes the row of the rounded key. The sink
+// function returns a sink with exact keys and the key k. datetime and float are the database's names of these types.
+func RoundedKeys(t *testing.T, s Server, datetime, float string, sink func(table string, columns *schema.Schema) connector.Sink) {
+	t.Helper()
+	for _, c := range []struct{ column, declared, exact, rounded string }{
+		{float, "float64", "1.1", "1.100000001"},
+		{float, "int64", "16777216", "16777217"},
+		{"double precision", "int64", "9007199254740992", "9007199254740993"},
+		{"decimal(6,1)", "decimal(6,2)", "1.10", "1.05"},
+		{"decimal(6,1)", "float64", "0", "1e-30"},
+		{"decimal(6,1)", "utf8", `"15e-1"`, `"1.51"`},
+		{datetime + "(0)", "datetime", `"2024-01-01 00:00:01"`, `"2024-01-01 00:00:01.123"`},
+		{datetime + "(2)", "timestamp", `"2024-01-01T00:00:01.12Z"`, `"2024-01-01T00:00:01.121Z"`},
+		{"time(0)", "time", `"10:00:01"`, `"10:00:01.2"`},
+	} {
+		table, columns := s.Table(t, "k "+c.column+" PRIMARY KEY, v int"), schema.MustParse("k:"+c.declared+",v:int32")
+		to, rounded := sink(table, columns), `{"k":`+c.rounded+`,"v":2}`
+		rejected := Put(t, to, 1, Made(t, columns, `{"k":`+c.exact+`,"v":1}`, rounded))
+		rejected = append(rejected, Put(t, to, 2, Made(t, columns, "-"+rounded))...)
+		if got := s.Rows(t, "SELECT v FROM "+table); len(rejected) != 1 || !strings.Contains(rejected[0], "would be rounded") || !slices.Equal(got, []string{"1"}) {
+			t.Errorf("%+v: got the rows %q and the dead letters %q", c, got, rejected)
+		}
+		_ = to.Close()
+	}
+}
+
+// KeyCollisions checks that keys which are equal only in a case-insensitive column do not replace each other, and that a key can
+// change its spelling. The sink function returns a grouped sink with the key s, and with pending rows.
+func KeyCollisions(t *testing.T, s Server, column string, sink func(table string) connector.Sink) {
+	t.Helper()
+	table := s.Table(t, "n bigint, s "+column+" PRIMARY KEY")
+	child := s.Table(t, "n bigint, s "+column+" PRIMARY KEY, FOREIGN KEY (s) REFERENCES "+table+" (s) ON UPDATE CASCADE")
+	g := newGroup(t, s, sink, table, child)
+	for _, step := range []groupStep{
+		{"the second spelling is rejected", "1:aB 2:Ab 3:c", "", "1 aB,3 c;", 1},
+		{"also in a later transaction", "4:AB", "9:c", "1 aB,3 c;9 c", 1},
+		{"its delete has no effect", "-4:AB", "", "1 aB,3 c;9 c", 0},
+		{"a key changes its spelling", "5:ab -1:aB", "", "3 c,5 ab;9 c", 0},
+		{"a referenced key does so next to a collision", "6:AB 7:C -3:c", "-9:c 9:C", "5 ab,7 C;9 C", 1},
+	} {
+		g.run(t, step, false)
+	}
 }

@@ -1,0 +1,49 @@
+package sqlfile
+
+import (
+	"encoding/json"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+func TestDeclaredColumnsGetTheCollationsOfTheDatabase(t *testing.T) {
+	const (
+		native = "varchar COLLATE utf8mb4_general_ci"
+		script = `CREATE TABLE t (id INT, Name STRING PRIMARY KEY NOT ENFORCED, city VARCHAR(9) COMMENT 'it''s', empty STRING COMMENT '', raw BYTES)
+WITH ('connector' = 'mysql-cdc', 'url' = 'mysql://u@db/shop', 'table' = 't');
+CREATE TABLE copy (city STRING, n BIGINT, PRIMARY KEY (city) NOT ENFORCED) WITH ('connector' = 'mysql', 'url' = 'mysql://u@db/shop', 'table' = 'copy');
+INSERT INTO copy SELECT city, COUNT(*) FROM t GROUP BY city;`
+	)
+	reachable := func(string, json.RawMessage) (connector.Description, error) {
+		return connector.Description{
+			Columns:     schema.MustParse("id:int32,name:utf8,city:utf8,empty:utf8,raw:utf8"),
+			NativeTypes: map[string]string{"name": native, "city": native, "empty": native, "raw": native},
+		}, nil
+	}
+	unreachable := func(string, json.RawMessage) (connector.Description, error) {
+		return connector.Description{}, errors.New("unreachable")
+	}
+	collated, unknown := WithCollations(script, "", reachable), WithCollations(script, "", unreachable)
+	for column, got := range storedTypes(collated) {
+		if want := column.table == "t" && column.column != "id" && column.column != "raw"; want != (got == native) {
+			t.Errorf("%v has the native type %q", column, got)
+		}
+	}
+	for text, warns := range map[string]bool{collated: false, unknown: true} {
+		s, problems := Parse("test", text, nil)
+		if len(problems) > 0 || warns != strings.Contains(strings.Join(s.Notes, ""), "could not be read") {
+			t.Fatalf("%s: got the problems %v, or wrong notes", text, problems)
+		}
+	}
+	for _, previous := range []string{script, collated, unknown} {
+		for _, describe := range []Describer{reachable, unreachable} {
+			if got := WithCollations(script, previous, describe); got != previous {
+				t.Errorf("got %s after %s", got, previous)
+			}
+		}
+	}
+}

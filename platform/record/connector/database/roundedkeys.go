@@ -1,0 +1,99 @@
+package database
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+	"strconv"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/format/scalar"
+)
+
+// Keys that round alike would share one row, and the stored value does not show which of them wrote it. A sink therefore
+// writes only the keys that its columns store unchanged.
+
+// ExactKeysField is the option that rejects the other keys.
+var ExactKeysField = connector.Field{Name: "exact_keys", Type: connector.Flag, Role: connector.RoleTuning,
+	Automatic: func(s connector.Settings) bool { return s.Has("key") },
+	Doc:       "A row becomes a dead letter if a key column would round its value. If false, keys that round alike share one row."}
+
+// ErrRoundedKey is the reason for such a rejection.
+var ErrRoundedKey = errors.New("would be rounded, and could then replace the row of another key; widen the column, or round the key in the query")
+
+// Precision describes how a key column rounds values.
+type Precision struct {
+	Column int // in the sink's schema
+	// Scale is the number of digits after the point of a number or of a time's seconds. It is ignored if FloatBits is set.
+	Scale     int
+	FloatBits int // 32 or 64 for a floating-point column
+	IsTime    bool
+}
+
+// ExactKeys are the key columns that can round.
+type ExactKeys []Precision
+
+// Add adds a column, unless it stores all values of the input's type.
+func (k *ExactKeys) Add(p Precision, t *schema.Type) {
+	exact := p.FloatBits == 0 && t.Kind.Integer() && p.Scale >= 0 || p.FloatBits == 64 && t.Kind == schema.Float64 || p.FloatBits > 0 && t.Kind == schema.Float32
+	if !exact && !t.Kind.Nested() && t.Kind != schema.Bool {
+		*k = append(*k, p)
+	}
+}
+
+// Check returns ErrRoundedKey if an upsert has a key that would be rounded. Otherwise it removes the deletes of such keys,
+// which were never written.
+func (k ExactKeys) Check(b *batch.Batch, upserts, deletes []int32) (remainingDeletes []int32, _ error) {
+	var text []byte
+	for _, p := range k {
+		c := &b.Columns[p.Column]
+		rounds := func(row int32) bool {
+			text = appendKey(text[:0], c, int(row))
+			return p.rounds(text)
+		}
+		if slices.ContainsFunc(upserts, rounds) {
+			return nil, fmt.Errorf("the value %s of key column %s %w", text, b.Schema.Fields[p.Column].Name, ErrRoundedKey)
+		}
+		deletes = slices.DeleteFunc(deletes, rounds)
+	}
+	return deletes, nil
+}
+
+func appendKey(dst []byte, c *frame.Column, row int) []byte {
+	if c.Null(row) {
+		return dst
+	}
+	return scalar.AppendText(dst, c, row)
+}
+
+// rounds reports whether the column would store another value. The database rejects a text that is not valid.
+func (p Precision) rounds(text []byte) bool {
+	text = bytes.TrimSpace(text)
+	if p.IsTime || p.FloatBits == 0 && p.Scale >= 0 && !bytes.ContainsAny(text, "eE") {
+		_, fraction, _ := bytes.Cut(text, []byte("."))
+		if end := bytes.IndexFunc(fraction, func(c rune) bool { return c < '0' || c > '9' }); end >= 0 {
+			fraction = fraction[:end]
+		}
+		return len(bytes.TrimRight(fraction, "0")) > p.Scale
+	}
+	float, err := strconv.ParseFloat(string(text), cmp.Or(p.FloatBits, 64))
+	if err != nil {
+		return false
+	}
+	value, ok := new(big.Rat).SetString(string(text))
+	if !ok {
+		return false
+	}
+	if p.FloatBits > 0 { // no two shortest texts have the same float
+		stored, _ := new(big.Rat).SetString(strconv.FormatFloat(float, 'g', -1, p.FloatBits))
+		return stored.Cmp(value) != 0
+	}
+	unit, _ := new(big.Rat).SetString("1e" + strconv.Itoa(p.Scale))
+	return !value.Mul(value, unit).IsInt()
+}
