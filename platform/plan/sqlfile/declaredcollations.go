@@ -8,6 +8,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // unknownType is the native type of a declared column whose table could not be described.
@@ -110,5 +112,5 @@ func (in *inference) declaredType(t *syntax.CreateTable, c syntax.ColumnDefiniti
 
 // readsDatabase reports whether a connector reads the tables of a catalog, or their changes.
 func readsDatabase(kind string) bool {
-	return kind != "" && isDatabase(strings.TrimSuffix(kind, "-cdc"))
+	return kind != "" && (isDatabase(kind) || connectors.SourceCapabilities(kind).Replay == connector.ReplaySnapshot)
 }

@@ -161,8 +161,8 @@ func (s *Capture) Inform(_ context.Context, at map[string]connector.Position) er
 	if !ok {
 		return nil
 	}
-	place, from, err := parsePlace(p)
-	if s.keptSlot.Store(place.Slot); err != nil || uint64(from) <= s.kept.Load() {
+	kept, from, err := parsePlace(p)
+	if s.keptSlot.Store(kept.Slot); err != nil || uint64(from) <= s.kept.Load() {
 		return err
 	}
 	s.kept.Store(uint64(from))
