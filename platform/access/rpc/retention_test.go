@@ -25,8 +25,8 @@ func (w *world) warnings(t *testing.T, with string) (found []string) {
 func TestDeadLettersThatExpireUnseenAreReported(t *testing.T) {
 	w := registered(t)
 	letters, _ := w.node.View().Topic("default", "sums-dead-letters")
-	if want := (catalog.Retention{MaxAgeMs: 30 * 24 * 3600 * 1000, MaxBytes: 64 << 20}); letters.Retention != want {
-		t.Fatalf("they are kept for %+v, want %+v", letters.Retention, want)
+	if letters.Retention != (catalog.Retention{}) {
+		t.Fatalf("the default retention is %+v, want no limits", letters.Retention)
 	}
 	js, err := nats_js.New(w.conn)
 	must(t, err)

@@ -383,6 +383,8 @@ func (s *sinkOf) Open(ctx *operator.Context) error {
 		return err
 	}
 	if c.Connector == connectors.File {
+		c.Guarantee = connector.AtLeastOnce // as in weir run, which takes no checkpoints
+		ctx.Config, _ = json.Marshal(c)
 		s.Operator = sink.New(sink.Deps{Open: func(c context.Context, kind string, options json.RawMessage, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
 			return connectors.OpenSink(c, connectors.Environment{}, kind, options, rows, plan)
 		}})

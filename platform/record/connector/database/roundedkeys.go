@@ -20,7 +20,7 @@ import (
 // writes only the keys that its columns store unchanged.
 
 // ExactKeysField is the option that rejects the other keys.
-var ExactKeysField = connector.Field{Name: "exact_keys", Type: connector.Flag, Role: connector.RoleTuning,
+var ExactKeysField = connector.Field{Name: "exact_keys", Type: connector.Flag, Role: connector.RoleTuning, Safeguard: true,
 	Automatic: func(s connector.Settings) bool { return s.Has("key") },
 	Doc:       "A row becomes a dead letter if a key column would round its value. If false, keys that round alike share one row."}
 

@@ -12,7 +12,7 @@ import (
 
 // An upsert replaces the whole row, so it would clear the columns that only other engines write.
 
-var protectColumnsField = connector.Field{Name: "protect_columns", Type: connector.Flag, Role: connector.RoleTuning,
+var protectColumnsField = connector.Field{Name: "protect_columns", Type: connector.Flag, Role: connector.RoleTuning, Safeguard: true,
 	Automatic: func(s connector.Settings) bool { return s.Has("key") },
 	Doc:       "Fail before changing the rows of a file that has values in a column that the sink does not write. If false, upserts set such columns to NULL."}
 

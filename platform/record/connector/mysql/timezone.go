@@ -16,7 +16,7 @@ import (
 var TimeZoneField = connector.Field{Name: "time_zone", Type: connector.Text, Role: connector.RoleEncoding, Public: true,
 	Doc: "The time zone of MySQL TIMESTAMP columns that are declared without a time zone, such as Asia/Shanghai or +08:00. The default is UTC. In SQL, Flink's server-time-zone also sets it."}
 
-var exactTimesField = connector.Field{Name: "exact_times", Type: connector.Flag, Role: connector.RoleTuning, Kinds: []schema.Kind{schema.DateTime},
+var exactTimesField = connector.Field{Name: "exact_times", Type: connector.Flag, Role: connector.RoleTuning, Safeguard: true, Kinds: []schema.Kind{schema.DateTime},
 	Automatic: func(s connector.Settings) bool { return s.Has(TimeZoneField.Name) },
 	Doc: "A row becomes a dead letter if it has a local time for a TIMESTAMP column that occurs twice in time_zone, as when daylight saving time " +
 		"ends. If false, the earlier instant is written."}
