@@ -24,6 +24,7 @@ const (
 	ExchangeOpen
 	ExchangeRefusal
 	ExchangePing
+	ExchangeOverdue // from the third version of the exchange on
 )
 
 // Flags of a batch between workers.
@@ -92,7 +93,7 @@ func ReadExchangeHeader(b []byte) (ExchangeHeader, error) {
 		Rows: int(le.Uint32(b[12:])), Attempt: le.Uint64(b[16:]), Value: int64(le.Uint64(b[24:])),
 	}
 	switch {
-	case h.Kind < ExchangeBatch || h.Kind > ExchangePing:
+	case h.Kind < ExchangeBatch || h.Kind > ExchangeOverdue:
 		return h, fmt.Errorf("%w: unknown kind %d", ErrExchange, h.Kind)
 	case h.Size > abi.MaxExchangeBytes:
 		return h, fmt.Errorf("%w: the frame is %d bytes long, but the limit is %d", ErrExchange, h.Size, abi.MaxExchangeBytes)
@@ -100,7 +101,7 @@ func ReadExchangeHeader(b []byte) (ExchangeHeader, error) {
 		return h, fmt.Errorf("%w: the frame has %d rows, but the limit is %d", ErrExchange, h.Rows, MaxRows)
 	case h.Flags&^exchangeFlags != 0 || h.Kind != ExchangeBatch && h.Flags != 0:
 		return h, fmt.Errorf("%w: unknown flags %02x", ErrExchange, h.Flags)
-	case h.Size != 0 && (h.Kind == ExchangeWatermark || h.Kind == ExchangeEnd || h.Kind == ExchangeCredit || h.Kind == ExchangePing):
+	case h.Size != 0 && (h.Kind == ExchangeWatermark || h.Kind == ExchangeEnd || h.Kind == ExchangeCredit || h.Kind >= ExchangePing):
 		return h, fmt.Errorf("%w: a message of kind %d cannot have a body of %d bytes", ErrExchange, h.Kind, h.Size)
 	}
 	return h, nil

@@ -46,6 +46,8 @@ type WatermarkTracker struct {
 	ParallelPaths bool
 	// Peers is the number of other workers that run tasks of the region.
 	Peers int
+
+	overdue atomic.Pointer[int64]
 }
 
 // Ahead reports whether any source has a watermark above the given one.
@@ -56,6 +58,15 @@ func (t *WatermarkTracker) Ahead(watermark int64) bool {
 		}
 	}
 	return false
+}
+
+// Highest returns the highest watermark of any source.
+func (t *WatermarkTracker) Highest() int64 {
+	highest := element.MinTime
+	for _, s := range t.Sources {
+		highest = max(highest, s.Highest())
+	}
+	return highest
 }
 
 // Records returns the number of records that all sources have read in this attempt.

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/hashkey"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
@@ -28,6 +29,9 @@ type outEdge struct {
 	pacer   watermarkPacer
 
 	noWatermarks bool
+	// watermarks is nil if the edge announces no overdue rows. announced is the time that it has sent last.
+	watermarks *operator.WatermarkTracker
+	announced  int64
 
 	capacity *capacity
 	load     edgeLoad
@@ -66,6 +70,10 @@ func newOutEdge(spec jobgraph.Edge, targets []Sender) (*outEdge, error) {
 
 // send passes a batch on, taking over the reference.
 func (e *outEdge) send(ctx context.Context, b *batch.Batch) error {
+	if err := e.announceOverdue(ctx); err != nil {
+		b.Release()
+		return err
+	}
 	defer e.capacity.sent(e.capacity.begin())
 	switch {
 	case e.spec.Partitioning == jobgraph.Hash:
@@ -88,6 +96,16 @@ func (e *outEdge) send(ctx context.Context, b *batch.Batch) error {
 		e.next = (e.next + 1) % len(e.targets)
 		return e.sendTo(ctx, t, b)
 	}
+}
+
+// announceOverdue tells the workers of the targets about overdue rows before those arrive.
+func (e *outEdge) announceOverdue(ctx context.Context) error {
+	latest, ok := e.watermarks.Overdue()
+	if !ok || latest == e.announced {
+		return nil
+	}
+	e.announced = latest
+	return e.broadcast(ctx, element.Element{Kind: element.KindOverdue, Watermark: element.Watermark{Time: latest}})
 }
 
 func (e *outEdge) sendTo(ctx context.Context, target int, b *batch.Batch) error {

@@ -48,6 +48,9 @@ func (t *Task) handle(m local.Message) (held bool, err error) {
 		}
 		t.leadLimit.received(m.Channel, &e)
 		return false, t.onWatermark(m.Channel, input, e.Watermark)
+	case element.KindOverdue:
+		t.services.Watermarks.NoteOverdue(e.Watermark.Time)
+		return false, nil
 	case element.KindBarrier:
 		if _, active := t.aligner.Current(); !active {
 			t.alignFrom = time.Now()

@@ -29,6 +29,9 @@ func (t *Task) prepare(ctx context.Context) error {
 			return err
 		}
 		edge.heavy, edge.noWatermarks = t.heavy[i], e.NoWatermarks
+		if w := t.services.Watermarks; w != nil && w.Peers > 0 && !e.Edge.Feedback && !e.NoWatermarks {
+			edge.watermarks, edge.announced = w, element.MinTime
+		}
 		if edge.keyer != nil && t.spec.Job.NarrowKeys {
 			edge.keyer.Narrow()
 		}

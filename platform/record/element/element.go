@@ -17,6 +17,9 @@ const (
 	KindWatermark
 	KindBarrier
 	KindEndOfInput
+	// KindOverdue precedes rows that a watermark may have passed while their split was idle. Watermark.Time is the latest of
+	// their event times.
+	KindOverdue
 )
 
 // Times that no record has: before all and after all event time.

@@ -68,6 +68,7 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 	}
 	d.program.Load(b, now)
 	at, marks := d.program.Value(d.time), d.program.Value(d.mark)
+	o.noteOverdue(s, b, at.Ints)
 	times := b.MakeTimes()
 	d.rows = d.rows[:0]
 	sent, bound := s.Watermark, o.bound(now)

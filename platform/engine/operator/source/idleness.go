@@ -93,7 +93,7 @@ func (p *idleness) merged() bool { return len(p.region.Sources) > 1 }
 func (p *idleness) maxSilence() int64 { return silenceLimit + p.discovery }
 
 // observe updates the length of the silence. It must run before new rows are emitted.
-func (p *idleness) observe(now int64) {
+func (p *idleness) observe(o *Operator, now int64) {
 	p.silence = min(p.silence+max(now-p.ticked, 0), p.maxSilence())
 	p.ticked = max(p.ticked, now)
 	records := p.source.Records()
@@ -102,13 +102,16 @@ func (p *idleness) observe(now int64) {
 	}
 	if p.merged() && p.silence >= p.maxSilence()-silenceSkew {
 		p.holdUntil = now + adoptAfter
+		for _, s := range o.splits {
+			s.assume(p.region.Highest())
+		}
 	}
 	p.records, p.silence, p.resumed, p.idle = records, 0, false, false
 }
 
 // update lets quiet splits adopt a watermark and decides whether the task is idle.
 func (p *idleness) update(o *Operator, now int64) {
-	p.observe(now)
+	p.observe(o, now)
 	if now-p.checked < adoptEvery {
 		return
 	}

@@ -45,6 +45,7 @@ type simulation struct {
 
 	watermark  int64
 	rows, late int
+	overdue    int // late rows that the source has reported
 }
 
 type logRecord struct{ event, stored, visible int64 }
@@ -74,6 +75,9 @@ func (k *simulatedTask) Emit(_ int, b *batch.Batch) error {
 		k.rows++
 		if b.Times[b.Row(i)] <= k.watermark {
 			k.late++
+			if latest, ok := k.op.ctx.Watermarks.Overdue(); ok && b.Times[b.Row(i)] <= latest {
+				k.overdue++
+			}
 		}
 	}
 	return nil

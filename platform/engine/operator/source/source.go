@@ -300,6 +300,9 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 
 // noteRecords ends the silence of a split before its new records are emitted.
 func (o *Operator) noteRecords(s *split, f *fetched, now int64) {
+	if s.Adopted != nil {
+		s.assume(*s.Adopted)
+	}
 	s.Adopted = nil
 	if o.tracker != nil {
 		o.tracker.AddRecords(f.Batch.Len())
@@ -313,7 +316,7 @@ func (o *Operator) noteRecords(s *split, f *fetched, now int64) {
 	if s.Stored, s.lastRecord = f.Stored, now; f.Stored != 0 {
 		s.lastRecord = min(f.Stored, now)
 	}
-	o.idleness.observe(now)
+	o.idleness.observe(o, now)
 }
 
 // emit gives the rows of a split their event times and passes them on.
@@ -329,6 +332,7 @@ func (o *Operator) emit(i int, b *batch.Batch, now int64) error {
 		return err
 	}
 	if latest != batch.NoTime {
+		o.noteOverdue(o.splits[i], b, b.Times)
 		o.splits[i].advance(latest - o.config.LatenessMs*1000 - 1)
 	}
 	return o.give(b)

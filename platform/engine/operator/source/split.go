@@ -60,6 +60,7 @@ type progress struct {
 
 	// The remaining fields belong to the default idleness policy.
 	Adopted   *int64 `json:"adopted,omitempty"`    // the watermark taken from other splits since the last record
+	Assumed   *int64 `json:"assumed,omitempty"`    // see split.assume
 	Stored    int64  `json:"stored,omitempty"`     // when the last record was stored; 0 if unknown
 	SilenceMs int64  `json:"silence_ms,omitempty"` // running time since the source last had a record
 	IdleAt    int64  `json:"idle_at,omitempty"`    // see idleness.wakeAt

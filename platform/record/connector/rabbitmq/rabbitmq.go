@@ -47,7 +47,7 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 		Open: openSource, Subscription: subscriptionOf,
 	},
 	Sink: &messaging.SinkSpec{
-		Doc: "Publishes rows as persistent messages to an exchange or directly to a queue, and resends them until the broker confirms them (at least once). Unless mandatory is set, an exchange discards messages that do not match any binding. A row that has an invalid routing key or exceeds the broker's size limit becomes a dead letter.",
+		Doc: "Publishes rows as persistent messages to an exchange or directly to a queue, and resends them until the broker confirms them (at least once). If mandatory is false, an exchange discards messages that do not match any binding. A row that has an invalid routing key or exceeds the broker's size limit becomes a dead letter.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "exchange", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The exchange to publish to. It must already exist."},
 			{Name: "queue", Type: connector.Text, Role: connector.RoleLocation, Public: true, Doc: "The queue to publish to, as an alternative to an exchange. It must already exist."},

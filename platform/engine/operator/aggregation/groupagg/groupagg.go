@@ -130,9 +130,10 @@ func (o *Operator) Open(ctx *operator.Context) error {
 // Process adds a batch to its groups.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if o.clock != nil {
-		var late int
-		b, late = o.clock.Open(0, b)
-		o.ctx.Meter.LateRecords.Add(uint64(late))
+		var err error
+		if b, err = o.clock.Open(o.ctx, 0, b); err != nil {
+			return err
+		}
 	}
 	b, err := o.fitting(b)
 	if err != nil {

@@ -80,9 +80,10 @@ func (o *Operator) Open(ctx *operator.Context) error {
 // Process joins a batch with the state of the other input, and stores it.
 func (o *Operator) Process(input int, b *batch.Batch) error {
 	if o.clock != nil {
-		var late int
-		b, late = o.clock.Open(input, b)
-		o.ctx.Meter.LateRecords.Add(uint64(late))
+		var err error
+		if b, err = o.clock.Open(o.ctx, input, b); err != nil {
+			return err
+		}
 	}
 	if o.buffered != nil {
 		if done, err := o.buffer(input, b); done || err != nil {

@@ -190,7 +190,9 @@ func (o *Interval) row(input int, b *batch.Batch, row int, slot state.Slot) erro
 	if at+to <= o.marks.Passed() { // no more partners can arrive
 		if matches == 0 {
 			if at+o.grace() <= o.marks.Passed() { // its partners may have expired
-				o.ctx.Meter.LateRecords.Add(1)
+				if err := o.ctx.DropLate(b, row); err != nil {
+					return err
+				}
 			}
 			return o.alone(input, own.row, 1)
 		}

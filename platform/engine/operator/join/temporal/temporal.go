@@ -148,9 +148,10 @@ func (o *Operator) Open(ctx *operator.Context) error {
 // Process buffers rows and stores versions.
 func (o *Operator) Process(input int, b *batch.Batch) error {
 	if input == left && !o.config.Changes {
-		var late int
-		b, late = o.clock.Open(left, b)
-		o.ctx.Meter.LateRecords.Add(uint64(late))
+		var err error
+		if b, err = o.clock.Open(o.ctx, left, b); err != nil {
+			return err
+		}
 	}
 	keyer := o.keyers[input]
 	b, err := keyer.EncodeFitting(b, o.ctx.Refuse)

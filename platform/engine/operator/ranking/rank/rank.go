@@ -180,9 +180,10 @@ func (o *Operator) Open(ctx *operator.Context) error {
 // Process adds rows to their groups and emits the changes within the selected ranks.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if o.clock != nil {
-		var late int
-		b, late = o.clock.Open(0, b)
-		o.ctx.Meter.LateRecords.Add(uint64(late))
+		var err error
+		if b, err = o.clock.Open(o.ctx, 0, b); err != nil {
+			return err
+		}
 	}
 	b, err := o.resolver.Resolve(&o.table, o.ctx.State, b, o.ctx.Refuse)
 	if err != nil {

@@ -89,9 +89,9 @@ func (q *Queue) Put(b *batch.Batch) error {
 		if err != nil {
 			return err
 		}
-		var late int
-		b, late = q.clock.Open(0, timed)
-		q.ctx.Meter.LateRecords.Add(uint64(late))
+		if b, err = q.clock.Open(q.ctx, 0, timed); err != nil {
+			return err
+		}
 	}
 	b, err := q.keyer.EncodeFitting(b, q.ctx.Refuse)
 	if err != nil {

@@ -131,13 +131,8 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if err := o.handleEvents(b); err != nil {
 		return err
 	}
-	o.ctx.Meter.LateRecords.Add(uint64(len(o.late)))
-	if o.config.Late && len(o.late) > 0 {
-		late := b.Retain().View()
-		copy(late.Select(len(o.late)), o.late)
-		if err := o.ctx.Output.Emit(max(len(o.results), 1), late); err != nil {
-			return err
-		}
+	if err := trigger.DropLate(o.ctx, b, o.late, o.config.Late, max(len(o.results), 1)); err != nil {
+		return err
 	}
 	return o.flush()
 }

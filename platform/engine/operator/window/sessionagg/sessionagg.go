@@ -280,7 +280,9 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, rows []int32) error {
 		at := b.Columns[o.time].IntAt(int(row))
 		s := o.place(at, at+o.config.Gap)
 		if s == nil {
-			o.ctx.Meter.LateRecords.Add(1)
+			if err := o.ctx.DropLate(b, int(row)); err != nil {
+				return err
+			}
 			continue
 		}
 		if s.number == 0 {

@@ -51,26 +51,49 @@ func (c *Clock) Due(input int, b *batch.Batch, row int) int64 {
 	return b.Columns[c.columns[input]].IntAt(row) + Millisecond - 1
 }
 
-// Open returns the rows whose windows are still open, and counts the others as late. It takes
+// Open returns the rows whose windows are still open, and drops the others as late. It takes
 // ownership of b.
-func (c *Clock) Open(input int, b *batch.Batch) (open *batch.Batch, late int) {
+func (c *Clock) Open(ctx *operator.Context, input int, b *batch.Batch) (*batch.Batch, error) {
+	late := 0
 	for i := range b.Len() {
 		if c.Expired(c.Due(input, b, b.Row(i))) {
 			late++
 		}
 	}
 	if late == 0 {
-		return b, 0
+		return b, nil
 	}
-	v := b.View()
 	kept := make([]int32, 0, b.Len()-late)
 	for i := range b.Len() {
 		if row := b.Row(i); !c.Expired(c.Due(input, b, row)) {
 			kept = append(kept, int32(row))
+		} else if err := ctx.DropLate(b, row); err != nil {
+			b.Release()
+			return nil, err
 		}
 	}
+	v := b.View()
 	copy(v.Select(len(kept)), kept)
-	return v, late
+	return v, nil
+}
+
+// DropLate drops some rows of b as late or, if the operator has an output for late rows, emits them there.
+func DropLate(ctx *operator.Context, b *batch.Batch, rows []int32, hasOutput bool, output int) error {
+	if !hasOutput {
+		for _, row := range rows {
+			if err := ctx.DropLate(b, int(row)); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+	ctx.Meter.LateRecords.Add(uint64(len(rows)))
+	late := b.Retain().View()
+	copy(late.Select(len(rows)), rows)
+	return ctx.Output.Emit(output, late)
 }
 
 // RejectNullTimes turns the rows without a time into dead letters, and returns the others. An outer join produces such

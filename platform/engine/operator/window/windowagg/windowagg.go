@@ -256,14 +256,9 @@ func (o *Operator) choose(b *batch.Batch, passed int64) (*batch.Batch, error) {
 	if len(chosen) == b.Len() {
 		return b, nil
 	}
-	o.ctx.Meter.LateRecords.Add(uint64(len(tardy)))
-	if o.config.Late && len(tardy) > 0 {
-		side := b.Retain().View()
-		copy(side.Select(len(tardy)), tardy)
-		if err := o.ctx.Output.Emit(1, side); err != nil {
-			b.Release()
-			return nil, err
-		}
+	if err := trigger.DropLate(o.ctx, b, tardy, o.config.Late, 1); err != nil {
+		b.Release()
+		return nil, err
 	}
 	v := b.View()
 	copy(v.Select(len(chosen)), chosen)

@@ -83,6 +83,6 @@ func (d *Dialer) dial(ctx context.Context, address string, to uint64, a Attempt)
 		conn = d.options.wrap(conn)
 	}
 	l := newLink(conn, a, to)
-	l.follows = agreed == follows
+	l.follows, l.overdue = agreed == follows || agreed == overdue, agreed == overdue
 	return l, nil
 }

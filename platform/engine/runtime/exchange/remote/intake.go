@@ -82,7 +82,7 @@ func (in *intake) read() error {
 			continue
 		case frame.ExchangeOpen:
 			err = in.onOpen(fr, &h)
-		case frame.ExchangeBatch, frame.ExchangeWatermark, frame.ExchangeBarrier, frame.ExchangeEnd:
+		case frame.ExchangeBatch, frame.ExchangeWatermark, frame.ExchangeOverdue, frame.ExchangeBarrier, frame.ExchangeEnd:
 			err = in.onElement(fr, &h)
 		default:
 			err = fmt.Errorf("%w: unexpected message kind %d from the sender", ErrProtocol, h.Kind)
@@ -173,6 +173,8 @@ func (f *feed) element(fr *frames, h *frame.ExchangeHeader) (element.Element, er
 			return element.Element{}, fmt.Errorf("%w: invalid watermark status %d", ErrProtocol, h.Rows)
 		}
 		return element.Element{Kind: element.KindWatermark, Watermark: element.Watermark{Time: h.Value, Status: element.Status(h.Rows)}}, nil
+	case frame.ExchangeOverdue:
+		return element.Element{Kind: element.KindOverdue, Watermark: element.Watermark{Time: h.Value}}, nil
 	case frame.ExchangeBarrier:
 		body, err := fr.body(h, barrierBytes)
 		if err != nil {

@@ -24,6 +24,7 @@ type Link struct {
 	wake    chan struct{}
 	down    chan struct{} // closed when err is set
 	follows bool          // the receiver knows traces
+	overdue bool          // the receiver knows frame.ExchangeOverdue
 	running sync.WaitGroup
 
 	mu      sync.Mutex      // guards what follows

@@ -53,6 +53,12 @@ func (o *Outlet) Send(ctx context.Context, e element.Element) error {
 	case element.KindWatermark:
 		h.Kind, h.Rows, h.Value = frame.ExchangeWatermark, int(e.Watermark.Status), e.Watermark.Time
 		return o.control(ctx, &h, nil)
+	case element.KindOverdue:
+		if !o.link.overdue {
+			return nil
+		}
+		h.Kind, h.Value = frame.ExchangeOverdue, e.Watermark.Time
+		return o.control(ctx, &h, nil)
 	case element.KindBarrier:
 		var body [barrierBytes]byte
 		putBarrier(body[:], e.Barrier)

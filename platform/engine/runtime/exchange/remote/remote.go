@@ -48,7 +48,9 @@ import (
 // workers agree on the newest that both know, and one version back stays.
 const (
 	Path     = auth.InternalPath + "exchange"
-	Protocol = follows + ", weir-exchange-1"
+	Protocol = overdue + ", " + follows + ", weir-exchange-1"
+	// overdue is the version from which on overdue rows are announced.
+	overdue = "weir-exchange-3"
 	// follows is the version from which on batches may have traces.
 	follows = "weir-exchange-2"
 )

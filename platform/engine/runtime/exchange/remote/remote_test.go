@@ -26,6 +26,7 @@ func TestEveryKindOfElementArrivesInOrder(t *testing.T) {
 	sent := []element.Element{
 		numbers(5, 3),
 		{Kind: element.KindWatermark, Watermark: element.Watermark{Time: -4, Status: element.Idle}},
+		{Kind: element.KindOverdue, Watermark: element.Watermark{Time: -5}},
 		{Kind: element.KindBarrier, Barrier: element.Barrier{ID: 1 << 40, Attempt: 3, Actions: element.Checkpoint | element.Drain}},
 		followed,
 		{Kind: element.KindEndOfInput},
