@@ -46,7 +46,7 @@ impl<'a> Nodes<'a> {
     pub fn open(block: &'a [u8], nodes: usize) -> Result<(Self, usize), Unread> {
         let end = HEAD + NODE * nodes;
         let size = u32_at(block, 8) as usize;
-        if block.len() < HEAD || size > block.len() || size < end || size % 8 != 0 {
+        if block.len() < HEAD || size > block.len() || size < end || !size.is_multiple_of(8) {
             return Err("invalid column block size");
         }
         if u32_at(block, 4) as usize != nodes {
@@ -98,7 +98,7 @@ impl<'a> Node<'a> {
         let from = self.field(field);
         let bytes = n.checked_mul(size_of::<T>()).and_then(|size| self.block.get(from..from.checked_add(size)?));
         match bytes {
-            Some(bytes) if from >= self.data && from % 8 == 0 => cast(bytes).ok_or("misaligned column block"),
+            Some(bytes) if from >= self.data && from.is_multiple_of(8) => cast(bytes).ok_or("misaligned column block"),
             _ => Err("a buffer is outside its column block"),
         }
     }
@@ -256,7 +256,7 @@ pub struct Bits {
 impl Bits {
     #[inline]
     pub fn push(&mut self, v: bool) {
-        if self.len % 8 == 0 {
+        if self.len.is_multiple_of(8) {
             self.bits.push(0);
         }
         if let Some(last) = self.bits.last_mut() {
@@ -271,7 +271,7 @@ impl Bits {
         }
         self.len = n;
         self.bits.truncate(n.div_ceil(8));
-        if n % 8 != 0 {
+        if !n.is_multiple_of(8) {
             self.bits[n / 8] &= (1 << (n % 8)) - 1;
         }
     }
@@ -283,6 +283,6 @@ impl Bits {
     fn all_set(&self) -> bool {
         let whole = self.len / 8;
         self.bits[..whole].iter().all(|&b| b == 0xff)
-            && (self.len % 8 == 0 || self.bits[whole] == (1 << (self.len % 8)) - 1)
+            && (self.len.is_multiple_of(8) || self.bits[whole] == (1 << (self.len % 8)) - 1)
     }
 }

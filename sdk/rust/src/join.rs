@@ -7,10 +7,10 @@ use std::task::{Context, Poll, Wake, Waker};
 
 /// Polls a future, unless it has completed. Returns whether it has.
 fn advance<F: Future>(future: Pin<&mut F>, output: &mut Option<F::Output>, cx: &mut Context<'_>) -> bool {
-    if output.is_none() {
-        if let Poll::Ready(value) = future.poll(cx) {
-            *output = Some(value);
-        }
+    if output.is_none()
+        && let Poll::Ready(value) = future.poll(cx)
+    {
+        *output = Some(value);
     }
     output.is_some()
 }

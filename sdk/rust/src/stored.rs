@@ -53,7 +53,7 @@ impl<'a> Reader<'a> {
             let mut x = u64::from_le_bytes(*word);
             let stop = !x & 0x8080_8080_8080_8080;
             if stop != 0 {
-                let last = stop & stop.wrapping_neg(); // the top bit of the last byte
+                let last = stop.isolate_lowest_one(); // the top bit of the last byte
                 x &= (last | (last - 1)) & 0x7f7f_7f7f_7f7f_7f7f;
                 x = (x & 0x007f_007f_007f_007f) | (x & 0x7f00_7f00_7f00_7f00) >> 1;
                 x = (x & 0x0000_3fff_0000_3fff) | (x & 0x3fff_0000_3fff_0000) >> 2;

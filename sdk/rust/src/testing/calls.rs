@@ -60,11 +60,11 @@ impl Harness {
             self.newest = rows.iter().map(|r| r.time).fold(self.newest, i64::max);
             self.run(Batch::Rows(rows));
             self.fire();
-            if let Some(late) = self.lateness.filter(|_| self.newest != abi::NO_TIME) {
-                if self.settled || self.draw(3) > 0 {
-                    self.watermark = self.watermark.max(self.newest - late - 1);
-                    self.fire();
-                }
+            if let Some(late) = self.lateness.filter(|_| self.newest != abi::NO_TIME)
+                && (self.settled || self.draw(3) > 0)
+            {
+                self.watermark = self.watermark.max(self.newest - late - 1);
+                self.fire();
             }
         }
     }
