@@ -5,5 +5,5 @@
 set -eu
 source=$1
 target=${2:-${source%.c}.wasm}
-exec "${CC:-clang-19}" --target=wasm32 -std=c11 -O3 -mbulk-memory -ffreestanding -nostdlib -Wall -Wextra \
+exec "${CC:-clang-19}" --target=wasm32 -std=c23 -O3 -mbulk-memory -ffreestanding -nostdlib -Wall -Wextra \
     -gline-tables-only -ffile-compilation-dir=. -I"$(dirname "$0")" -Wl,--no-entry -o "$target" "$source"

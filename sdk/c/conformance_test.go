@@ -40,7 +40,7 @@ var build = sync.OnceValues(func() (string, error) {
 	if os.Getenv("WEIR_TEST_SIZE") == "full" {
 		optimization = "-O1"
 	}
-	args := []string{"-std=c11", "-g", optimization, "-Wall", "-Wextra", "-Werror", "-Wno-format-security", "-o", program, "test/conformance.c"}
+	args := []string{"-std=c23", "-g", optimization, "-Wall", "-Wextra", "-Werror", "-Wno-format-security", "-o", program, "test/conformance.c"}
 	sanitized := append([]string{"-fsanitize=address,undefined", "-fno-sanitize-recover=all"}, args...)
 	if exec.Command(cc, sanitized...).Run() == nil {
 		return program, nil

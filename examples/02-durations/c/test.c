@@ -1,5 +1,5 @@
 /* Runs durations natively over the shared input, one event per call, and compares with ../testdata/day/expected.jsonl.
- *     cc -std=gnu11 -I../../../sdk/c -o test test.c && ./test ../testdata/day
+ *     cc -std=gnu23 -I../../../sdk/c -o test test.c && ./test ../testdata/day
  * It stores state and timers like the host, and keeps the watermark ten minutes behind the newest event. */
 #include "durations.c"
 

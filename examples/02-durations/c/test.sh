@@ -4,5 +4,5 @@ set -eu
 cd "$(dirname "$0")"
 program=$(mktemp)
 trap 'rm -f "$program"' EXIT
-"${CC:-cc}" -std=gnu11 -O1 -Wall -Wextra -I"${WEIR_SDK:-../../../sdk/c}" -o "$program" test.c
+"${CC:-cc}" -std=gnu23 -O1 -Wall -Wextra -I"${WEIR_SDK:-../../../sdk/c}" -o "$program" test.c
 "$program" ../testdata/day
