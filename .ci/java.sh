@@ -3,7 +3,7 @@
 # compile and run Java functions.
 set -eu
 if ! { command -v javac && command -v mvn; } >/dev/null 2>&1 && [ -z "${CI:-}" ]; then
-    echo "skipping the Java tests: a JDK (17 or later) or Maven is not installed" >&2
+    echo "skipping the Java tests: a JDK (25 or later) or Maven is not installed" >&2
     exit 0
 fi
 cd examples/13-kotlin

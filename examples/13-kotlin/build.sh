@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds kotlin.wasm. Requires JDK 17 or later, and Maven.
+# Builds kotlin.wasm. Requires JDK 25 and Maven 3.10, or later.
 set -eu
 cd "$(dirname "$0")"
 mvn -B -ntp -q prepare-package -Dmaven.test.skip=true

@@ -31,6 +31,7 @@ public abstract class Operator {
     int row;
     private long most;
 
+    @SuppressWarnings("this-escape") // Now and Completions only store the reference
     protected Operator(Opening opening) {
         this.opening = opening;
         Function f = opening.function;
