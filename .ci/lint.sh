@@ -2,15 +2,11 @@
 # Runs golangci-lint with the committed settings on every module of the repository, including tests. It reports only
 # findings in lines that have changed since the commit in .ci/linted. LINT_DIRECTORIES restricts it to these packages.
 set -eu
-version=2.12.2
+version=2.16.0
 root=$PWD
 lint=$root/bin/golangci-lint-$version/bin/golangci-lint
-if [ ! -x "$lint" ]; then
-    # Use the build from conda-forge, because compiling the linter takes several minutes.
-    { command -v micromamba && micromamba create --yes --quiet --prefix "bin/golangci-lint-$version" \
-        --channel conda-forge "golangci-lint=$version"; } >/dev/null 2>&1 ||
-        GOBIN=$(dirname "$lint") go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$version"
-fi
+# The linter must be built with a Go release that is at least as new as the one in go.mod.
+[ -x "$lint" ] || GOBIN=$(dirname "$lint") go install "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$version"
 since=$(cat .ci/linted)
 git cat-file -e "$since^{commit}" || { echo "commit $since is missing from this clone; run git fetch --unshallow" >&2; exit 1; }
 # With git's default limit, files that have moved since then would count as new.

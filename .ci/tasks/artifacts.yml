@@ -76,7 +76,7 @@ tasks:
         else echo "the released SDKs are not tested: the script runtimes are missing"; fi
 
   console:
-    desc: Rebuild the web console and its API types (requires Node.js 20 or later)
+    desc: Rebuild the web console and its API types (requires Node.js 26)
     dir: web
     cmds:
       - npm ci --no-progress

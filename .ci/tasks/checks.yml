@@ -36,7 +36,7 @@ tasks:
       - go test -vet=off -run 'FunctionsPageIsCurrent|EmbeddedExampleIsCurrent' ./platform/plan/sql/scalar ./platform/access/demo
 
   check:console:
-    desc: Type-check the console, and check that web/dist is current (requires Node.js 20 or later)
+    desc: Type-check the console, and check that web/dist is current (requires Node.js 26)
     cmds:
       - |
         if ! command -v npm >/dev/null 2>&1 && [ -z "${CI:-}" ]; then echo "the console is not checked: Node.js is missing"; exit 0; fi

@@ -10,7 +10,19 @@ runs:
         apt-get install -y -qq --no-install-recommends bzip2 unzip zstd
     - uses: actions/setup-node@v5
       with:
-        node-version: 22
+        node-version: 26
+    - uses: actions/setup-python@v6
+      with:
+        python-version: |
+          3.14
+          3.15
+    - uses: actions/setup-java@v5
+      with:
+        distribution: temurin
+        java-version: 25
+    - uses: stCarolas/setup-maven@v5
+      with:
+        maven-version: 3.10.3
     - uses: dtolnay/rust-toolchain@stable
       with:
         components: clippy, rustfmt

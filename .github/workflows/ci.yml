@@ -16,7 +16,7 @@ jobs:
   all:
     name: Checks and all tests
     runs-on: ubuntu-24.04
-    container: golang:1.26-bookworm # the tools task installs Debian's packages as root
+    container: golang:1.27-bookworm # the tools task installs Debian's packages as root
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5

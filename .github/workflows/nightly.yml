@@ -12,7 +12,7 @@ jobs:
   nightly:
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged # power cuts use loop devices, and partitions use network namespaces
     timeout-minutes: 360
     steps:

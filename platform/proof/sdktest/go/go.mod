@@ -1,6 +1,6 @@
 module github.com/weirstream/weir/platform/proof/sdktest/go
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/apache/flink-statefun/statefun-sdk-go/v3 v3.3.0

@@ -1,6 +1,6 @@
 module workflows
 
-go 1.26.0
+go 1.27.0
 
 require github.com/weirstream/weir/sdk/go v0.0.0
 
