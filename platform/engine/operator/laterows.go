@@ -5,7 +5,7 @@ import "github.com/weirstream/weir/platform/record/batch"
 const overdueReason = "the row arrived after its partition or source had been considered idle, and its results were already final; " +
 	"backfill the pipeline to include it, or set the idle timeout to 0 to wait for such rows"
 
-// NoteOverdue records the event time of an overdue row: one that is in order in its split, but that the watermark may have passed
+// NoteOverdue records the event time of an overdue row. Such a row is in order in its split, but the watermark may have passed it
 // while the split was idle. It does nothing if t is nil.
 func (t *WatermarkTracker) NoteOverdue(time int64) {
 	for t != nil {

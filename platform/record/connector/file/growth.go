@@ -136,7 +136,7 @@ func (l *lane) begin(ctx context.Context) (_ connector.Fetch, ok bool, err error
 	return connector.Fetch{}, false, nil
 }
 
-// checkKeyOrder fails if a file has changes that precede those that were read, which they would replace.
+// checkKeyOrder fails if a file has changes that would replace newer changes, which were already read.
 func (l *lane) checkKeyOrder(name string) error {
 	if cfg := &l.source.cfg; !cfg.Keyed || cfg.SkipLoss || l.source.replay.active {
 		return nil

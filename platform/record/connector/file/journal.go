@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// maxJournalEntries bounds the writers that a journal records. The one that has been silent for longest is dropped.
+// maxJournalEntries bounds the writers that a journal records. The least recently active writer is dropped.
 const maxJournalEntries = 1024
 
 const atLeastOnceHint = "set 'delivery' = 'at-least-once', or guarantee: at_least_once in a pipeline file"

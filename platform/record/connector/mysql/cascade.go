@@ -22,7 +22,7 @@ const (
 type cascade struct {
 	action  *keyAction
 	deletes bool // it has deleted the child's rows, instead of updating them
-	// afterDDL is set if only a schema change keeps the reader from ruling it out. That is no evidence of lost data.
+	// afterDDL is set if only a schema change keeps the reader from ruling it out. That does not prove a loss of data.
 	afterDDL bool
 }
 

@@ -72,7 +72,7 @@ func (s *sink) findLoss(ctx context.Context, marks []connector.Mark) (*connector
 		case errors.Is(err, jetstream.ErrStreamNotFound):
 		case err != nil:
 			return nil, err
-		case recreated(info, d.Created, false): // emptying the destination is no rollback
+		case recreated(info, d.Created, false): // an emptied destination has not been rolled back
 		case info.State.LastSeq <= d.Last, ours && info.State.NumDeleted == 0:
 			return mark.Lost(fmt.Sprintf("NATS stream %q", d.Stream), found), nil
 		}

@@ -65,7 +65,7 @@ var sinkSpec = &messaging.SinkSpec{
 		{Name: "wait_for_ack", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Whether to wait until a stream has stored each message. If true, the job fails if no stream stores the subject. By default, the sink waits for the streams that it can list when it connects."},
 		{Name: "mandatory", Type: connector.Flag, Role: connector.RoleTuning, Safeguard: true,
 			Doc: "Fails the job if no stream or subscriber receives a row. With route_by, the row becomes a dead letter instead."},
-		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "The delivery guarantee. The default is the strongest one that the server allows.",
+		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "The delivery guarantee. The default is the strongest guarantee that the server allows.",
 			Choices: []connector.Choice{{Name: database.AtLeastOnce, Doc: "rows are published immediately"}, {Name: exactlyOnce, Doc: "one task stores the rows in a stream when their checkpoint completes"}}},
 	}),
 	Open: openSink,
