@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -41,17 +42,22 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+var (
+	//go:embed testdata/catalog/pom.xml
+	catalogPOM []byte
+	//go:embed testdata/catalog/Catalog.java
+	catalogProgram []byte
+)
+
 // javaCatalog is Iceberg's own catalog, which stores tables in its directory.
 var javaCatalog = connectortest.Real[*connectortest.Process]{Create: func() (*connectortest.Process, string) {
-	classes, err := filepath.Abs("../../../../bin/iceberg-catalog")
-	if err == nil {
-		_, err = os.Stat(classes)
+	dir, why := connectortest.Maven("icebergcatalog", catalogPOM, catalogProgram)
+	if why != "" {
+		return nil, why
 	}
-	if err != nil {
-		return nil, "Iceberg's own catalog is missing (task tools installs it where it can)"
-	}
+	classes := filepath.Join(dir, "classes") + string(filepath.ListSeparator) + filepath.Join(dir, "lib", "*")
 	return connectortest.Begin([]string{"java"}, nil, func(p *connectortest.Process) *exec.Cmd {
-		return exec.Command("java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", filepath.Join(classes, "*"), "testdata/catalog/Catalog.java", strconv.Itoa(int(p.Port)), "file://"+p.Dir)
+		return exec.Command("java", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classes, "Catalog", strconv.Itoa(int(p.Port)), "file://"+p.Dir)
 	}, func(p *connectortest.Process) error {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
@@ -227,7 +233,7 @@ func startOthers(t *testing.T) *others {
 	t.Helper()
 	python, err := filepath.Abs("../../../../bin/pyiceberg/bin/python")
 	if err == nil {
-		_, err = os.Stat("../../../../bin/pyiceberg/with-duckdb")
+		_, err = os.Stat("../../../../bin/pyiceberg/installed")
 	}
 	if err != nil && os.Getenv("CI") == "" {
 		t.Skip("PyIceberg with DuckDB is missing (task tools installs it where it can)")

@@ -1,15 +1,13 @@
-// Package elastictest runs a node of the OpenSearch distribution in bin/opensearch for tests.
+// Package elastictest runs an OpenSearch node for tests.
 package elastictest
 
 import (
 	"bytes"
 	_ "embed"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -20,8 +18,12 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 )
 
-//go:embed Main.java
-var program []byte
+var (
+	//go:embed pom.xml
+	pom []byte
+	//go:embed Main.java
+	program []byte
+)
 
 // MaxRequest is the server's request size limit in bytes.
 const MaxRequest = 4 << 20
@@ -31,7 +33,7 @@ type Server struct{ *connectortest.Process }
 
 var shared = connectortest.Real[*Server]{Create: create, End: func(s *Server) { s.End() }}
 
-// Shared returns the server of the test process. Without Java or OpenSearch, the test is skipped, or fails if CI is set.
+// Shared returns the server of the test process. Without Java or Maven, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *Server {
 	t.Helper()
 	return shared.Shared(t)
@@ -40,33 +42,14 @@ func Shared(t testing.TB) *Server {
 // Stop stops the shared server, if it was started, and deletes its data. Call it from TestMain.
 func Stop() { shared.Stop() }
 
-// distribution returns the directory bin/opensearch in the repository.
-func distribution() (string, error) {
-	dir, err := os.Getwd()
-	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if home := filepath.Join(dir, "bin", "opensearch"); exists(filepath.Join(home, "lib")) {
-			return filepath.EvalSymlinks(home)
-		}
-	}
-	return "", errors.New("OpenSearch is missing: unpack a 2.x distribution as bin/opensearch")
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
-
 func create() (*Server, string) {
-	home, err := distribution()
-	if err != nil {
-		return nil, err.Error()
+	dir, why := connectortest.Maven("elastictest", pom, program)
+	if why != "" {
+		return nil, why
 	}
-	// Main.java starts the node, because the distribution's script refuses to run as root and writes to its own directory.
-	p, why := connectortest.Begin([]string{"java"}, func(p *connectortest.Process) error {
-		return os.WriteFile(filepath.Join(p.Dir, "Main.java"), program, 0o600)
-	}, func(p *connectortest.Process) *exec.Cmd {
-		classes := filepath.Join(home, "lib", "*") + string(filepath.ListSeparator) + filepath.Join(home, "modules", "transport-netty4", "*")
-		return exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classes, filepath.Join(p.Dir, "Main.java"),
+	classes := filepath.Join(dir, "classes") + string(filepath.ListSeparator) + filepath.Join(dir, "lib", "*")
+	p, why := connectortest.Begin([]string{"java"}, nil, func(p *connectortest.Process) *exec.Cmd {
+		return exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classes, "Main",
 			"path.home="+p.Dir, "http.port="+strconv.Itoa(int(p.Port)), "transport.port=0", "network.host=127.0.0.1", "discovery.type=single-node", "cluster.name=weir",
 			"http.max_content_length="+strconv.Itoa(MaxRequest)+"b", "cluster.routing.allocation.disk.threshold_enabled=false", "node.processors=1")
 	}, func(p *connectortest.Process) error {

@@ -13,7 +13,7 @@ import org.apache.iceberg.Schema;
 import org.apache.iceberg.StaticTableOperations;
 import org.apache.iceberg.Table;
 import org.apache.iceberg.catalog.TableIdentifier;
-import org.apache.iceberg.data.GenericAppenderFactory;
+import org.apache.iceberg.data.GenericFileWriterFactory;
 import org.apache.iceberg.data.GenericRecord;
 import org.apache.iceberg.data.IcebergGenerics;
 import org.apache.iceberg.data.Record;
@@ -111,7 +111,8 @@ public class Main {
 
     static void append(Table table, Schema columns, Record partition, List<?> rows) throws Exception {
         var file = table.io().newOutputFile(table.location() + "/data/" + UUID.randomUUID() + ".parquet");
-        var writer = new GenericAppenderFactory(columns, table.spec()).newDataWriter(EncryptedFiles.plainAsEncryptedOutput(file), FileFormat.PARQUET, partition);
+        var factory = new GenericFileWriterFactory.Builder(table).dataSchema(columns).build();
+        var writer = factory.newDataWriter(EncryptedFiles.plainAsEncryptedOutput(file), table.spec(), partition);
         try (writer) {
             for (Object row : rows) {
                 var record = GenericRecord.create(columns);
@@ -147,10 +148,10 @@ public class Main {
 
     static void deleteByID(Table table, long id) throws Exception {
         var key = table.schema().select("id");
-        var factory = new GenericAppenderFactory(table.schema(), table.spec(), new int[] {key.findField("id").fieldId()}, key, null);
+        var factory = new GenericFileWriterFactory.Builder(table).equalityFieldIds(new int[] {key.findField("id").fieldId()}).equalityDeleteRowSchema(key).build();
         var file = table.io().newOutputFile(table.location() + "/data/" + UUID.randomUUID() + ".parquet");
         var partition = table.spec().isUnpartitioned() ? null : table.newScan().planFiles().iterator().next().file().partition();
-        var writer = factory.newEqDeleteWriter(EncryptedFiles.plainAsEncryptedOutput(file), FileFormat.PARQUET, partition);
+        var writer = factory.newEqualityDeleteWriter(EncryptedFiles.plainAsEncryptedOutput(file), table.spec(), partition);
         try (writer) {
             writer.write(GenericRecord.create(key).copy("id", id));
         }
