@@ -1,19 +1,19 @@
 #!/bin/sh
 # Installs the client libraries that the tests of the PostgreSQL port use into bin/pgclients.
-# Run it from the repository root. It requires Python with venv, npm and Maven.
+# Run it from the repository root. It requires Python 3.15, npm and Maven.
 set -eu
 
-python='psycopg[binary]==3.3.11 asyncpg==0.32.0 SQLAlchemy==2.1.10 pandas==3.1.2'
+python='psycopg[binary]==3.3.11 asyncpg==0.32.0 SQLAlchemy==2.1.11 pandas==3.1.2'
 node='pg@8.23.1'
-jdbc='org.postgresql:postgresql:42.7.7'
+jdbc='org.postgresql:postgresql:42.7.15'
 
 dir=$PWD/bin/pgclients
-versions="$python $node $jdbc"
+versions="$(python3.15 --version) $python $node $jdbc"
 [ "$(cat "$dir/installed" 2>/dev/null)" != "$versions" ] || exit 0
 
 mkdir -p "$dir/node"
 rm -rf "$dir/installed" "$dir/jdbc"
-python3 -m venv "$dir/python"
+python3.15 -m venv --clear "$dir/python"
 set -f # the brackets are not a file pattern
 # shellcheck disable=SC2086 # a list of packages
 "$dir/python/bin/pip" install --quiet --disable-pip-version-check $python

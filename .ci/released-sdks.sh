@@ -10,7 +10,7 @@ rm -rf "$dir"
 mkdir -p "$dir"
 git archive "$commit" go.mod go.sum abi sdk wasmhost | tar -x -C "$dir"
 cd "$dir"
-"$root/bin/python-sdk/bin/python" sdk/python/base/build.py --work "$root/bin/python-base" bin/python.wasm
+"$root/bin/python-build/bin/python" sdk/python/base/build.py --work "$root/bin/python-base" bin/python.wasm
 go run ./wasmhost/warm bin/python.wasm weir_warm
 WORK=$root/bin/quickjs sdk/typescript/base/build.sh bin/javascript.wasm
 echo "$commit" >commit

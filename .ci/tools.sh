@@ -29,13 +29,10 @@ if ! command -v chromium >/dev/null 2>&1 && ! command -v google-chrome >/dev/nul
     missing Chromium browser
 fi
 
-sdks=
-python3 -c 'import venv, ensurepip' 2>/dev/null || sdks="$sdks python3 python3-venv"
-command -v npm >/dev/null 2>&1 || sdks="$sdks nodejs npm"
-command -v mvn >/dev/null 2>&1 || sdks="$sdks maven default-jdk-headless"
-if [ -n "$sdks" ] && ! install $sdks; then
-    missing "$sdks" "StateFun SDK and Kafka"
-fi
+# Debian's versions of these are too old.
+python3.15 -c 'import venv, ensurepip' 2>/dev/null || missing "Python 3.15 (see https://www.python.org)" Python
+command -v npm >/dev/null 2>&1 || missing "Node.js 26 (see https://nodejs.org)" "TypeScript and console"
+{ command -v javac && command -v mvn; } >/dev/null 2>&1 || missing "JDK 25 and Maven 3.10 (see https://adoptium.net)" "Java SDK and Kafka"
 
 if ! ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 && ! command -v initdb >/dev/null 2>&1 && ! install postgresql; then
     missing PostgreSQL PostgreSQL
@@ -75,11 +72,7 @@ fi
 
 sh .ci/pgclients.sh || missing "the PostgreSQL client libraries" "PostgreSQL client"
 
-if ! [ -e bin/pyiceberg/with-duckdb ] && ! {
-    python3 -m venv bin/pyiceberg &&
-        bin/pyiceberg/bin/pip install --quiet --disable-pip-version-check pyiceberg==0.12.0 pyarrow==26.0.1 duckdb==2.0.1 &&
-        touch bin/pyiceberg/with-duckdb
-}; then
+if ! sh .ci/venv.sh python3.15 bin/pyiceberg pyiceberg==0.12.0 pyarrow==27.0.0 duckdb==2.0.1; then
     missing PyIceberg "Iceberg interoperability"
 fi
 
@@ -90,6 +83,7 @@ if ! [ -d bin/iceberg-catalog ] && ! {
     missing "the Iceberg REST catalog with Maven" "Iceberg catalog"
 fi
 
+# The Python runtime embeds bytecode, so its build requires the version that it runs.
 if ! { command -v python3.11 && command -v dpkg-source; } >/dev/null 2>&1 && ! install python3.11 python3.11-venv dpkg-dev; then
     missing "Python 3.11 and dpkg-dev" "Python SDK"
 fi
@@ -98,10 +92,6 @@ fi
 if ! [ -d "$(rustc --print target-libdir --target wasm32-unknown-unknown 2>/dev/null)" ] &&
     ! rustup target add wasm32-unknown-unknown 2>/dev/null; then
     missing "the Rust target wasm32-unknown-unknown (see https://rustup.rs)" "Rust SDK"
-fi
-
-if ! { command -v javac && command -v mvn; } >/dev/null 2>&1 && ! install default-jdk-headless maven; then
-    missing "a JDK and Maven" "Java SDK"
 fi
 
 if [ "$(uname)" = Linux ] && ! command -v rpm >/dev/null 2>&1 && ! install rpm; then

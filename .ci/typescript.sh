@@ -16,9 +16,11 @@ test)
         echo "skipping the TypeScript tests: Node.js is not installed" >&2
         exit 0
     fi
-    if [ ! -e "$tools/installed" ]; then # includes Node.js, because the installed version may be too old to run TypeScript
-        npm install --silent --no-audit --no-fund --prefix "$tools" typescript@7.0.2 @types/node@26.6.12 @biomejs/biome@2.6.9 node@24
-        touch "$tools/installed"
+    packages='typescript@7.1.2 @types/node@26.6.13 @biomejs/biome@2.6.13'
+    if [ "$(cat "$tools/installed" 2>/dev/null)" != "$packages" ]; then
+        rm -rf "$tools"
+        npm install --silent --no-audit --no-fund --prefix "$tools" $packages
+        echo "$packages" >"$tools/installed"
     fi
     PATH=$tools/node_modules/.bin:$PATH
     export PATH

@@ -352,7 +352,7 @@ func (a *app) moduleCode() *cobra.Command {
 		Use: "transpile FILE", Aliases: []string{"code"}, Short: "Compile a TypeScript file to JavaScript",
 		Long: `Compile a TypeScript file and the local files that it imports into one JavaScript file
 for Node.js, and print it. Package imports are left as they are. Projects use this
-command to run their tests on Node.js versions before 22.18.`,
+command to derive columns from interfaces in their unit tests.`,
 		Example: "  weir module transpile clicks.test.ts",
 		Args:    names("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -6,6 +6,7 @@ import base64
 import dataclasses
 import json
 import os
+import shutil
 import subprocess
 import sys
 from datetime import UTC, date, datetime
@@ -162,3 +163,11 @@ def test_a_full_cache_costs_no_row_and_tokens_do_not_repeat(tmp_path: Path) -> N
     got, _ = run("hoard", rows, "out", work=tmp_path)
     assert len({row["token"] for row in got["out"]}) == len(got["out"]) == 1999
     assert ["MemoryError" in letter["reason"] for letter in got["dead_letters"]] == [True]
+
+
+def test_newer_syntax_is_reported_with_the_version_of_the_sandbox(tmp_path: Path) -> None:
+    project = tmp_path / "project"
+    shutil.copytree(PROJECTS / "hoard", project)
+    (project / "hoard.py").write_text("type Size = int\n")
+    with pytest.raises(AssertionError, match=r"hoard\.py:1: SyntaxError: invalid syntax \(functions run on Python 3\.11\)"):
+        run(str(project), [], "out", work=tmp_path)

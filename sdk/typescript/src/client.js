@@ -263,7 +263,7 @@ function watched(promise, attempt) {
 /** @param {Response} response @param {AbortController} attempt */
 async function* lines(response, attempt) {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
-  for (let pending = ""; reader; ) {
+  for (let pending = ""; reader;) {
     const { done, value } = await watched(reader.read(), attempt)
     if (done) return
     const parts = value.split("\n")

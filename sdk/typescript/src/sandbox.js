@@ -215,7 +215,7 @@ function original(line, column) {
   if (!data || !sources) return `${CODE}:${line}`
   const places = new Int32Array(data.buffer, data.byteOffset, data.byteLength / 4) // line, column, source, source line
   let at = 0
-  for (let end = places.length / 4; end - at > 1; ) {
+  for (let end = places.length / 4; end - at > 1;) {
     const middle = (at + end) >> 1,
       there = /** @type {number} */ (places[4 * middle]),
       before = there < line - 1 || (there === line - 1 && /** @type {number} */ (places[4 * middle + 1]) < column)

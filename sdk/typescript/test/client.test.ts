@@ -96,7 +96,7 @@ suite("client", { skip, timeout: 600_000 }, () => {
     const rows = new Map<Revenue["id"], Revenue["total"]>()
     const events = client.subscribe<Revenue>("revenue")
     async function foldUntil(done: () => boolean) {
-      for (let consistent = false; !consistent || !done(); ) {
+      for (let consistent = false; !consistent || !done();) {
         const event: ViewEvent<Revenue> = (await events.next()).value
         if (event.snapshot) rows.clear()
         for (const { op, row } of event.changes) {

@@ -76,7 +76,5 @@ test("the documented steps work", { skip, timeout: 600_000 }, async () => {
   writeFileSync(join(cwd, "clicks.ts"), script)
   assert.equal(steps[0], "npm test")
   assert.match(sh(next()), /pass 1/)
-  const old = "node --no-experimental-strip-types --import weir/typescript --test clicks.test.ts" // like Node.js 20
-  assert.match(sh(old), /pass 1/)
   assert.deepEqual(steps, [])
 })

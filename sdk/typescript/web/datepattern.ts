@@ -47,7 +47,7 @@ function timePattern(locale: Locale, o: Options, cycle: string) {
   if (cycle === "h24" && HOUR_CYCLES[locale] !== "h12") return null
   const padded = o.hour === "2-digit" || (!twelve && (HOUR_CYCLES[locale] === "h12" || o.minute !== "2-digit" || o.second === "numeric"))
   const fraction = o.fractionalSecondDigits ? `${locale.startsWith("en") ? "." : ","}{fractionalSecond}` : ""
-  return `${digits("hour", padded)}${o.minute ? ":{minute:2}" : ""}${o.second ? ":{second:2}" : ""}${fraction}${twelve ? "\u202f{dayPeriod}" : ""}`
+  return `${digits("hour", padded)}${o.minute ? ":{minute:2}" : ""}${o.second ? ":{second:2}" : ""}${fraction}${twelve ? " {dayPeriod}" : ""}`
 }
 
 export function patternOf(locale: Locale, options: Options, cycle: string) {

@@ -75,7 +75,7 @@ class DateTimeFormat {
   get format() {
     return (date?: Date | number) =>
       this.formatToParts(date)
-        .map((part) => part.value.replace("\u202f", " "))
+        .map((part) => part.value)
         .join("")
   }
 

@@ -22,7 +22,7 @@ for (let n = 2n; primes.length < 80; n++) if (primes.every((p) => n % p)) primes
 function roots(degree: bigint, count: number) {
   return primes.slice(0, count).map((prime) => {
     const scaled = prime << (64n * degree)
-    for (let x = 1n << 68n; ; ) {
+    for (let x = 1n << 68n; ;) {
       const next = ((degree - 1n) * x + scaled / x ** (degree - 1n)) / degree
       if (next >= x) return word64(x)
       x = next

@@ -40,7 +40,7 @@ function namedZone(key: string): Zone | undefined {
   const offset = (time: number) => {
     const listed = withinTable(time)
     let low = 0
-    for (let high = starts.length; low < high; ) {
+    for (let high = starts.length; low < high;) {
       const middle = (low + high) >> 1
       if ((starts[middle] as number) <= listed) low = middle + 1
       else high = middle

@@ -2,13 +2,6 @@
 import { createServer } from "node:http2";
 import * as restate from "@restatedev/restate-sdk";
 
-// The SDK requires this function, which Node.js 20 lacks.
-Promise.withResolvers ??= () => {
-  const deferred = {};
-  deferred.promise = new Promise((resolve, reject) => Object.assign(deferred, { resolve, reject }));
-  return deferred;
-};
-
 const answer = restate.object({
   name: "answer",
   handlers: {

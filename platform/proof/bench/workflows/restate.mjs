@@ -3,13 +3,6 @@ import { createServer } from "node:http2";
 import * as restate from "@restatedev/restate-sdk";
 import { post } from "./rig.mjs";
 
-// The SDK requires this function, which Node.js 20 lacks.
-Promise.withResolvers ??= () => {
-  const deferred = {};
-  deferred.promise = new Promise((resolve, reject) => Object.assign(deferred, { resolve, reject }));
-  return deferred;
-};
-
 const [port, api] = process.argv.slice(2);
 
 /** @param {restate.WorkflowContext} ctx @param {number} n */
