@@ -146,7 +146,7 @@ sinks:
 	for what := range reasons {
 		fmt.Fprintf(&input, "{\"what\":\"good\"}\n{\"what\":%q}\n", what)
 	}
-	input.WriteString("{\"what\":\"log\"}\n{\"what\":\"math\"}\n{\"what\":\"library\"}\n")
+	input.WriteString("{\"what\":\"log\"}\n{\"what\":\"math\"}\n{\"what\":\"library\"}\n{\"what\":\"patterns\"}\n")
 	out, letters := filepath.Join(dir, "out.jsonl"), filepath.Join(dir, "letters.jsonl")
 	_, said, exit := weir(t, input.String(), "run", filepath.Join(dir, "hostile.yaml"), "--input", "-", "--output", "out="+out, "--output", "dead_letters="+letters)
 	if exit != 0 || !strings.Contains(said, "a line of 5 words") {
@@ -160,7 +160,7 @@ sinks:
 			t.Errorf("good row %d is counted as %v", good, row["rows"])
 		}
 	}
-	if good != len(reasons) || len(others) != 2 || !others["1.4142135623730951 -1.0 truefalse-214748364803"] || !others["[a, b] 2026-02-28 1.50"] {
+	if good != len(reasons) || len(others) != 3 || !others["last other"] || !others["1.4142135623730951 -1.0 truefalse-214748364803"] || !others["[a, b] 2026-02-28 1.50"] {
 		t.Errorf("%d good rows, want %d, and %v", good, len(reasons), others)
 	}
 	seen := map[string]bool{}

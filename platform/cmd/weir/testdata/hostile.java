@@ -36,6 +36,14 @@ public class Hostile {
         return what.isEmpty() ? null : what;
     }
 
+    private static String describe(Object value) {
+        return switch (value) {
+            case Answer(String what, _) when !what.isEmpty() -> what;
+            case List<?> list -> describe(list.getLast());
+            default -> "other";
+        };
+    }
+
     @Keyed("what")
     public static Answer hostile(Ask ask, Seen seen, Value<String> note, Output<Answer> out) {
         seen.rows++;
@@ -74,6 +82,7 @@ public class Hostile {
                 List<String> sorted = new ArrayList<>(new TreeSet<>(List.of("b", "a", "b")));
                 what = sorted + " " + LocalDate.parse("2026-01-31").plusMonths(1) + " " + new BigDecimal("1.25").add(new BigDecimal("0.25"));
             }
+            case "patterns" -> what = describe(List.of(1, new Answer("last", 1))) + " " + describe(new Answer("", 1));
             default -> {}
         }
         return new Answer(what, seen.rows);
