@@ -21,7 +21,7 @@ ${shares}
 `
 const ranking = `SET 'pipeline.name' = 'ranking';
 SET 'execution.checkpointing.interval' = '500 ms';
-CREATE TABLE city_totals (city STRING, cents INT) WITH ('connector' = 'view', 'view' = 'totals');
+CREATE TABLE city_totals (city STRING, cents BIGINT) WITH ('connector' = 'view', 'view' = 'totals');
 CREATE MATERIALIZED VIEW best AS SELECT MAX(cents) AS cents FROM city_totals;
 `
 const archive = `SET 'pipeline.name' = 'archive';
@@ -188,7 +188,12 @@ test('a changed query is applied with a backfill, without permission to drop sta
   await page.getByRole('checkbox', { name: /^Backfill view totals/ }).press('Space')
   assert.doesNotMatch(await page.locator('main').innerText(), generatedId)
   await accessible('a backfill')
-  await page.getByRole('button', { name: 'Backfill and replace sales' }).press('Enter')
+  const apply = page.getByRole('button', { name: 'Backfill and replace sales' })
+  await apply.press('Enter')
+  await page.getByText('pipeline archive (topic shares) would keep the results').waitFor()
+  assert.match(said.pop() ?? '', /400 .*ApplyPipeline/)
+  await page.getByRole('checkbox', { name: /--cascade/ }).press('Space')
+  await apply.press('Enter')
   await page.getByRole('button', { name: 'overview', pressed: true }).waitFor()
   await page.getByRole('button', { name: 'results' }).click()
   await region('Rows of totals').getByRole('cell', { name: '700' }).waitFor() // 2 × (100 + 250)

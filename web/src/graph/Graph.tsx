@@ -1,4 +1,4 @@
-import { Controls, MarkerType, MiniMap, Position, ReactFlow, ReactFlowProvider, useReactFlow, useStore } from '@xyflow/react'
+import { Controls, MarkerType, MiniMap, Position, ReactFlow, ReactFlowProvider, useReactFlow, useViewportStore } from '@xyflow/react'
 import '@xyflow/react/dist/style.css'
 import { useCallback, useEffect, useMemo, useRef } from 'react'
 import type { GraphOperator } from '../api/gen/weir/v1/pipeline_pb'
@@ -61,7 +61,7 @@ function Flow({ graph, live, chosen = '', choose }: Props) {
   const all = !drawn || drawn.scale >= legible
   const height = drawn ? Math.min(Math.max(drawn.height * drawn.scale + 16, least), all ? most : desk.height) : least
   const flow = useReactFlow()
-  const [wide, tall] = [useStore((s) => s.width), useStore((s) => s.height)] // React Flow gets the size only after the page is laid out
+  const [wide, tall] = [useViewportStore((s) => s.width), useViewportStore((s) => s.height)] // React Flow gets the size only after the page is laid out
   const whole = useCallback(() => {
     if (!drawn) return
     const zoom = Math.min(1, (wide - 2 * edge - buttons) / drawn.width, tall / drawn.height)

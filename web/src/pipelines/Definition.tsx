@@ -32,6 +32,7 @@ export default function Definition({ namespace, file, of = '', savepoint = '', t
   const { text, setText, outdated, forget } = useDraft(of && `${namespace}/${of}`, file)
   const [allowDroppedState, allow] = useState(false)
   const [wantsBackfill, setBackfill] = useState(false)
+  const [cascade, setCascade] = useState(false)
   const [line] = useFilter('line')
   const highlight = useMemo(() => (line && text === file ? statementAt(file, Number(line)) : undefined), [line, text, file])
   const [, go] = useLocation()
@@ -41,7 +42,7 @@ export default function Definition({ namespace, file, of = '', savepoint = '', t
   const canBackfill = diff !== undefined && diff.exists && !savepoint
   const backfill = canBackfill && wantsBackfill
   const apply = useMutation({
-    mutationFn: () => pipelines.applyPipeline({ namespace, file: text, allowDroppedState, fromSavepoint: savepoint, backfill }),
+    mutationFn: () => pipelines.applyPipeline({ namespace, file: text, allowDroppedState, fromSavepoint: savepoint, backfill, cascade }),
     onSuccess: async ({ pipeline, warnings }) => {
       forget()
       await queries.invalidateQueries()
@@ -68,6 +69,7 @@ export default function Definition({ namespace, file, of = '', savepoint = '', t
           rejected={apply.isError}
           backfill={canBackfill ? { checked: backfill, set: setBackfill } : undefined}
           dropState={{ checked: allowDroppedState, set: allow }}
+          cascade={{ checked: cascade, set: setCascade }}
         />
       )}
       <div className="controls">

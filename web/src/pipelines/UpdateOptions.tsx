@@ -14,14 +14,16 @@ interface Props {
   /** Undefined if a backfill is not possible. */
   backfill: Option | undefined
   dropState: Option
+  cascade: Option
 }
 
-/** UpdateOptions offers the choices that the server's messages call --backfill and --allow-dropped-state. */
-export function UpdateOptions({ diff, unchanged, rejected, backfill, dropState }: Props) {
+/** UpdateOptions offers the choices that the server's messages call --backfill, --allow-dropped-state and --cascade. */
+export function UpdateOptions({ diff, unchanged, rejected, backfill, dropState, cascade }: Props) {
   const automatic = diff.backfills.length > 0
   const incomplete = automatic ? [] : diff.startsEmpty
   const mayDrop = dropState.checked || (rejected && diff.exists) || (!automatic && (losing(diff) || incomplete.length > 0))
-  if (!backfill && !mayDrop) return null
+  const mayCascade = cascade.checked || (rejected && diff.exists)
+  if (!backfill && !mayDrop && !mayCascade) return null
   return (
     <div className="options" role="group" aria-label="Update options">
       {automatic && !dropState.checked && <p>Applying this change starts a backfill of {diff.backfills.join(', ')} automatically.</p>}
@@ -36,6 +38,12 @@ export function UpdateOptions({ diff, unchanged, rejected, backfill, dropState }
         <>
           <Checkbox option={dropState} label="Allow state to be dropped" flag="--allow-dropped-state" />
           <p className="dim small">{backfill?.checked ? 'Accepts incomplete results if the sources cannot be read again in full.' : 'Discards the affected state. The change applies only to new input.'}</p>
+        </>
+      )}
+      {mayCascade && (
+        <>
+          <Checkbox option={cascade} label="Allow readers to break or become stale" flag="--cascade" />
+          <p className="dim small">Update or backfill the pipelines that read these results afterward.</p>
         </>
       )}
     </div>

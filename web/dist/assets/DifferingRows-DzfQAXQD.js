@@ -1,2 +1,0 @@
-import{Ct as e}from"./index-Dwn7WpjA.js";var t=e();function n({rows:e}){return e.length===0?(0,t.jsx)(`span`,{className:`dim`,children:`no such row`}):(0,t.jsx)(`code`,{style:{whiteSpace:`pre-wrap`,overflowWrap:`anywhere`},children:e.join(`
-`)})}export{n as t};

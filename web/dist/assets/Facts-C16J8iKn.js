@@ -1,1 +1,0 @@
-import{Ct as e}from"./index-Dwn7WpjA.js";var t=e();function n({facts:e}){return(0,t.jsx)(`dl`,{className:`facts`,children:e.filter(([,e])=>e!==``&&e!=null&&e!==!1).map(([e,n])=>(0,t.jsxs)(`div`,{children:[(0,t.jsx)(`dt`,{children:e}),(0,t.jsx)(`dd`,{children:n})]},e))})}export{n as t};

@@ -1,1 +1,0 @@
-import{Ct as e,y as t}from"./index-Dwn7WpjA.js";var n=e();function r({lines:e,from:r=0}){return e.map((e,i)=>(0,n.jsxs)(`p`,{className:e.level,children:[(0,n.jsx)(`span`,{className:`dim`,children:t(e.time).slice(11)}),` `,(0,n.jsx)(`span`,{className:`held`,children:e.operator&&`${e.operator}/${e.task}`}),` `,e.text]},r+i))}export{r as t};

@@ -1,1 +1,0 @@
-import{Ct as e}from"./index-Dwn7WpjA.js";var t=e(),n={added:`+ `,removed:`− `,same:`  `,skipped:`  `};function r({parts:e}){return(0,t.jsx)(`div`,{className:`card diff`,tabIndex:0,role:`region`,"aria-label":`Definition diff`,children:e.map((e,r)=>(0,t.jsxs)(`div`,{className:e.kind,children:[n[e.kind],e.text]},r))})}export{r as t};

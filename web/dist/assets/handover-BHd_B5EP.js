@@ -1,1 +1,0 @@
-import{Dt as e,wt as t}from"./index-Dwn7WpjA.js";var n=e(t(),1),r=`weir-draft`;function i(e){sessionStorage.setItem(r,e)}function a(){let[e]=(0,n.useState)(()=>sessionStorage.getItem(r)??``);return(0,n.useEffect)(()=>sessionStorage.removeItem(r),[]),e}export{a as n,i as t};
