@@ -41,7 +41,9 @@ const USES = {
 
 const options = { cwd: project, encoding: "utf8", env: { ...process.env, TZ: "UTC" } } as const
 mkdirSync(project, { recursive: true })
-const packages = Object.keys(USES).map((path) => path.replace(/\/(sync|\w+\.js)$/, ""))
+const packages = Object.keys(USES)
+  .map((path) => path.replace(/\/(sync|\w+\.js)$/, ""))
+  .map((name) => (name === "query-string" ? `${name}@9` : name)) // version 10 uses the regular expression flag v
 execFileSync("npm", ["install", "--silent", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", project, ...packages])
 copyFileSync(join(import.meta.dirname, "projects/web/pipeline.yaml"), join(project, "pipeline.yaml"))
 writeFileSync(join(project, "input.jsonl"), '{"name":""}\n')
