@@ -91,7 +91,19 @@ type citext struct{}
 
 func (c citext) AppendKey(dst []byte, s string) []byte { return appendCharacters(dst, s, c) }
 
-func (citext) Fold(r rune) rune { return unicode.ToLower(r) }
+// laterCapitals are the letters that have a lowercase form only in versions of Unicode after 15.
+var laterCapitals = &unicode.RangeTable{
+	R16: []unicode.Range16{{Lo: 0x1c89, Hi: 0x1c89, Stride: 1}, {Lo: 0xa7cb, Hi: 0xa7cc, Stride: 1}, {Lo: 0xa7ce, Hi: 0xa7ce, Stride: 1},
+		{Lo: 0xa7d2, Hi: 0xa7d4, Stride: 2}, {Lo: 0xa7da, Hi: 0xa7dc, Stride: 2}},
+	R32: []unicode.Range32{{Lo: 0x10d50, Hi: 0x10d65, Stride: 1}, {Lo: 0x16ea0, Hi: 0x16eb8, Stride: 1}},
+}
+
+func (citext) Fold(r rune) rune {
+	if r > unicode.MaxLatin1 && unicode.Is(laterCapitals, r) {
+		return r
+	}
+	return unicode.ToLower(r)
+}
 
 type bpchar struct{}
 

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// The mysql connector's tests compare the keys with a server. If a new Go version changes the checksum through Citext, exclude
-// its new letters from Fold.
+// The mysql connector's tests compare the keys with a server. If a new Go version changes the checksum through Citext, add
+// its new letters to laterCapitals.
 func TestKeysAreFrozen(t *testing.T) {
 	sum := crc32.NewIEEE()
 	for _, name := range append(slices.Sorted(maps.Keys(tables)), Citext, Bpchar, OfEnum([]string{" b", " a"})) {
