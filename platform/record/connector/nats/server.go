@@ -77,10 +77,9 @@ func serverOf(spec connector.Spec, env connector.Env, v connector.Values) (s ser
 	if err != nil {
 		return s, err
 	}
-	s.options = append(s.options, func(o *nats.Options) error { // a server may require TLS regardless of the URL
-		o.TLSConfig = secure
-		return nil
-	})
+	if v.Has("ca") || v.Has("certificate") { // otherwise, the URL or the server selects TLS
+		s.options = append(s.options, nats.Secure(secure))
+	}
 	switch {
 	case v.Has("credentials"):
 		s.options = append(s.options, nats.UserCredentialBytes([]byte(v.Text("credentials"))))
