@@ -113,12 +113,12 @@ func TestCatalogErrors(t *testing.T) {
 		shopCatalog + "INSERT INTO shop.orders (id) VALUES (1); INSERT INTO shop.orders (id, customer) VALUES (2, 3)":                       "must have the same columns and options",
 		shopCatalog + "INSERT INTO shop.orders (absent) VALUES (1)":                                                                         "table shop-orders has no column absent",
 		"CREATE TABLE c WITH ('connector' = 'postgres', 'url' = 'postgres://u@db/x', 'table' = 'customers'); INSERT INTO c (id) VALUES (1)": "which would be set to NULL",
-		shopCatalog + shopCatalog:                                                               "line 2, column 16: catalog shop already exists",
-		"CREATE CATALOG c WITH ('type' = 'hive')":                                               `catalog type "hive" is not supported`,
-		"CREATE CATALOG c WITH ('url' = 'mysql://db/x')":                                        "missing the 'type' option",
-		"CREATE CATALOG c WITH ('type' = 'mysql')":                                              "missing the 'url' option",
-		"CREATE CATALOG c WITH ('type' = 'mysql', 'url' = 'mysql://db/x', 'pasword' = '')":      "unknown option 'pasword'",
-		"CREATE CATALOG c WITH ('type' = 'postgres', 'url' = 'postgres://db/x', 'slot' = 'my')": "option 'slot' is not supported for a catalog",
+		shopCatalog + shopCatalog:                                                                                                           "line 2, column 16: catalog shop already exists",
+		"CREATE CATALOG c WITH ('type' = 'hive')":                                                                                           `catalog type "hive" is not supported`,
+		"CREATE CATALOG c WITH ('url' = 'mysql://db/x')":                                                                                    "missing the 'type' option",
+		"CREATE CATALOG c WITH ('type' = 'mysql')":                                                                                          "missing the 'url' option",
+		"CREATE CATALOG c WITH ('type' = 'mysql', 'url' = 'mysql://db/x', 'pasword' = '')":                                                  "unknown option 'pasword'",
+		"CREATE CATALOG c WITH ('type' = 'postgres', 'url' = 'postgres://db/x', 'slot' = 'my')":                                             "option 'slot' is not supported for a catalog",
 	} {
 		if _, problems := compileInferred(t, sql); len(problems) == 0 || !strings.Contains(problems[0].Error(), want) {
 			t.Errorf("%s: got %v, want %q", sql, problems, want)

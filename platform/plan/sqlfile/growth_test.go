@@ -104,7 +104,8 @@ func TestPlanningGrowsLinearlyOrIsRejectedAtALimit(t *testing.T) {
 func TestLimitsOfPlanning(t *testing.T) {
 	for want, sql := range map[string]string{
 		"an expression exceeds the limit of 10000 operations": "SELECT " + series(10_002, "a", "+") + " FROM t",
-		"bytes, but the limit is 262144":                      "SELECT a" + series(5000, " IS NULL", "") + " FROM t",
+		"bytes, but the limit is 262144":                      "SELECT a" + series(4900, " IS NULL", "") + " FROM t",
+		"nesting limit":                                       "SELECT a" + series(6000, " IS NULL", "") + " FROM t",
 		"limit of 100000 consecutive operators":               "SELECT " + series(100_001, "a", "+") + " FROM t",
 		"limit of 4000000 tokens":                             "SELECT " + nest(30, "($ BETWEEN b AND b)", "a") + " FROM t",
 		"limit of 100000000 steps":                            "SELECT REGEXP(REPEAT('a', 60000), REPEAT('[ab]{1000}', 30) || 'c') FROM t",

@@ -1,6 +1,7 @@
 package sqlfile
 
 import (
+	"encoding/json"
 	"errors"
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
@@ -111,6 +112,15 @@ func (l *lowering) checkOperator(config []byte, inputs, key []string) {
 		budget.Exceed("split it into two pipelines that are connected by a topic",
 			"the job graph exceeds the limit of %d stages, of which each join, aggregation and UNION requires one", jobgraph.MaxStages)
 	}
+}
+
+// encodeExpressions returns the JSON of plain data with expressions, whose encoding fails only if it is nested too deeply.
+func encodeExpressions(config any) []byte {
+	b, err := json.Marshal(config)
+	if err != nil {
+		budget.Exceed(scalar.SplitHint, "an expression exceeds the nesting limit of a job graph: %v", err)
+	}
+	return b
 }
 
 func checkConfig(config []byte, limit int, what, hint string) {

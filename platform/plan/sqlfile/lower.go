@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"strconv"
@@ -142,10 +141,7 @@ func (l *lowering) add(kind string, config any, inputs []string, key []string, p
 		}
 	}
 	calls := l.callsIn(config)
-	b, err := json.Marshal(config)
-	if err != nil {
-		panic(fmt.Sprintf("sqlfile: cannot encode a configuration: %v", err))
-	}
+	b := encodeExpressions(config)
 	definition := kind + "\n" + string(b) + "\n" + strings.Join(inputs, ",") + "\n" + strings.Join(key, ",")
 	digest := sha256.Sum256([]byte(definition + strings.Repeat("\n", l.variant(definition, calls))))
 	name := kind + "_" + hex.EncodeToString(digest[:5])

@@ -171,10 +171,7 @@ func (l *lowering) values(r *query.Relation, op *query.Values) *place {
 		return p
 	}
 	calls := l.callsIn(op.Rows)
-	rows, err := json.Marshal(op.Rows)
-	if err != nil {
-		panic(fmt.Sprintf("sqlfile: cannot encode rows: %v", err))
-	}
+	rows := encodeExpressions(op.Rows)
 	name := fmt.Sprintf("values_%d", len(l.file.Sources)+1)
 	if content := fmt.Sprint(columns, string(rows), calls); l.equalValues != nil {
 		if p.from = l.equalValues[content]; p.from != "" {
