@@ -62,25 +62,10 @@ if ! [ -x bin/mysql-server/bin/mysqld ] && ! conda bin/mysql-server mysql-server
     missing "MySQL 8.4 with micromamba" MySQL
 fi
 
-opensearch=2.19.1
-if ! [ -d bin/opensearch ] && ! {
-    mvn -B -q dependency:copy -Dartifact=org.opensearch.distribution.integ-test-zip:opensearch:$opensearch:zip -DoutputDirectory=bin &&
-        (cd bin && jar xf opensearch-$opensearch.zip && mv opensearch-$opensearch opensearch && rm opensearch-$opensearch.zip)
-}; then
-    missing "OpenSearch with Maven" Elasticsearch
-fi
-
 sh .ci/pgclients.sh || missing "the PostgreSQL client libraries" "PostgreSQL client"
 
 if ! sh .ci/venv.sh python3.15 bin/pyiceberg pyiceberg==0.12.0 pyarrow==27.0.0 duckdb==2.0.1; then
     missing PyIceberg "Iceberg interoperability"
-fi
-
-if ! [ -d bin/iceberg-catalog ] && ! {
-    mvn -B -q -f platform/record/connector/iceberg/testdata/catalog dependency:copy-dependencies -DoutputDirectory="$PWD/bin/iceberg-catalog.part" &&
-        mv bin/iceberg-catalog.part bin/iceberg-catalog
-}; then
-    missing "the Iceberg REST catalog with Maven" "Iceberg catalog"
 fi
 
 # The Python runtime embeds bytecode, so its build requires the version that it runs.

@@ -85,7 +85,7 @@ tasks:
   bench:tpc:duckdb:
     internal: true
     cmds:
-      - python3 -m venv bin/tpc/venv
+      - python3.14 -m venv bin/tpc/venv # the extensions require DuckDB 1.5, which has no build for Python 3.15
       - bin/tpc/venv/bin/pip install --quiet --disable-pip-version-check duckdb==1.5.5 duckdb-extension-tpch==1.5.5 duckdb-extension-tpcds==1.5.5
 
   bench:endtoend:
@@ -98,7 +98,7 @@ tasks:
     internal: true
     cmds:
       - python3 -m venv bin/endtoend/venv
-      - bin/endtoend/venv/bin/pip install --quiet --disable-pip-version-check duckdb==1.5.5 confluent-kafka==2.16.2
+      - bin/endtoend/venv/bin/pip install --quiet --disable-pip-version-check duckdb==2.0.1 confluent-kafka==2.16.2
 
   bench:kafka:
     desc: Benchmark a Kafka-to-Kafka pipeline on Weir and Flink alternately (requires Java 17 and Maven)
@@ -150,7 +150,7 @@ tasks:
       - go -C bin/released-sdks build -o bin/guests/ ./replay
       - GOOS=wasip1 GOARCH=wasm go -C bin/released-sdks/sdk/go build -buildmode=c-shared -o ../../bin/bench.wasm ./internal/benchguest
       - python3 -m venv bin/guests/venv
-      - bin/guests/venv/bin/pip install --quiet --disable-pip-version-check wasmtime==50.0.1
+      - bin/guests/venv/bin/pip install --quiet --disable-pip-version-check wasmtime==51.0.0
       - bin/guests/venv/bin/python platform/proof/bench/guests/compare.py {{.CLI_ARGS}}
 
   bench:await:

@@ -26,7 +26,7 @@ tasks:
       - task: test:python
       - task: test:typescript
       - cd sdk/python && ../../bin/python-sdk/bin/pytest -q -p no:cacheprovider tests/compare_packages.py
-      - bin/typescript/node_modules/.bin/node --test sdk/typescript/test/compare-packages.ts
+      - node --test sdk/typescript/test/compare-packages.ts
 
   test:superset:
     desc: Compare Apache Superset's charts over Weir and PostgreSQL (downloads it from PyPI)
@@ -268,7 +268,7 @@ tasks:
     env: {WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
     cmds:
       - python3 -m venv bin/duckdb
-      - bin/duckdb/bin/pip install --quiet --disable-pip-version-check duckdb==1.5.5
+      - bin/duckdb/bin/pip install --quiet --disable-pip-version-check duckdb==2.0.1
       - go test ./platform/proof/metamorphic -count 1 -v -run DuckDB -args -duckdb "{{.ROOT_DIR}}/bin/duckdb/bin/python" {{.CLI_ARGS}}
 
   sandbox:
@@ -310,7 +310,7 @@ tasks:
     dir: web
     cmds:
       - npm ci --no-progress
-      - npx --yes node@24 --test examples/social.test.mjs # the installed version may be too old to import TypeScript
+      - node --test examples/social.test.mjs
 
   test:arm64:
     desc: Run the sandbox and codec tests for arm64 (requires qemu-user on other machines)

@@ -14,6 +14,7 @@ runs:
     - uses: actions/setup-python@v6
       with:
         python-version: |
+          3.11
           3.14
           3.15
     - uses: actions/setup-java@v5
