@@ -111,6 +111,7 @@ CREATE MATERIALIZED VIEW v AS SELECT id, ts FROM merged;`
 		if _, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(forward(to))); (err == nil) != (i == 0) || i > 0 && !strings.Contains(err.Error(), "keeps none of its sinks") {
 			t.Errorf("the %s file with one name: %v", to, err)
 		}
+		e.untilStatus("q", func(p *weirv1.Pipeline) bool { return p.GetState() == "running" })
 	}
 	answer := e.mustApply(&weirv1.ApplyPipelineRequest{File: window, AllowDroppedState: true}, nil)
 	if warnings := fmt.Sprint(answer.GetWarnings()); !strings.Contains(warnings, "its first windows") {

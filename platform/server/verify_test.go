@@ -284,6 +284,7 @@ func TestVerifyDoesNotReplaceAKeyWithAnotherSpelling(t *testing.T) {
 	r.untilRows(db, "SELECT v FROM "+table, "2")
 	deletes := &weirv1.RepairPipelineRequest{Name: "p", DeleteExtra: true}
 	r.expectResults(r.repairWith(deletes, nil, func() {
+		db.Exec(t, "UPDATE "+table+" SET k = 'a'") // the sink rejects a row whose key is stored in another spelling
 		r.publish("events", 1, `{"v":3,"s":1}`)
 		r.untilRows(db, "SELECT v FROM "+table, "3")
 	}), "repaired=0 .*stop the pipeline")

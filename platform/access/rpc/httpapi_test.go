@@ -107,7 +107,7 @@ func TestBatchesArePublishedAndReadBack(t *testing.T) {
 		{publish, strings.Join(records, "}\n") + "}\n", "k", `200 {"stored":5,"duplicates":2}`},
 		{publish, `[{"value":1},{"key":"a"}]`, "", "400 record 1: specify exactly one of"},
 		{publish, `[{"value":1},{"n":1}]`, "", "400 unknown field"},
-		{publish, `[{"value":1}`, "", "400 malformed JSON"},
+		{publish, `[{"value":1}`, "", "400 unexpected end of JSON input"},
 		{publish, `{"value":1}]`, "", "400 malformed JSON"},
 		{publish, `[{"value":1}] [{"value":2}]`, "", "400 malformed JSON"},
 		{publish, `{"key":5,"value":1}`, "", "400 key cannot be a JSON number"},

@@ -28,6 +28,7 @@ func TestDeadLettersThatExpireUnseenAreReported(t *testing.T) {
 	if letters.Retention != (catalog.Retention{}) {
 		t.Fatalf("the default retention is %+v, want no limits", letters.Retention)
 	}
+	call(t, w.topic.UpdateTopic, &weirv1.UpdateTopicRequest{Name: "sums-dead-letters", MaxBytes: new(uint64(64 << 20))})
 	js, err := nats_js.New(w.conn)
 	must(t, err)
 	const dropped = "dead-letter messages were dropped"

@@ -74,9 +74,10 @@ func readAvroFile(t *testing.T, g sample.Generator, tb *table) outcome {
 	a := (&avroGenerator{Generator: g, evolves: true}).record("c", tb.outside, tb.nullable)
 	var file bytes.Buffer
 	compression := sample.Pick[ocf.Codec](g, ocf.DeflateCodec(1), ocf.SnappyCodec())
-	w := must(ocf.NewWriter(&file, must(avro.Parse(schemaText(a.wire))), ocf.WithSchema(schemaText(a.writer)), ocf.WithCodec(compression), ocf.WithBlockCount(1+g.IntN(500))))
+	wire := must(avro.Parse(schemaText(a.wire)))
+	w := must(ocf.NewWriter(&file, must(avro.Parse(schemaText(a.writer))), ocf.WithCodec(compression), ocf.WithBlockCount(1+g.IntN(500))))
 	for _, row := range tb.rows {
-		noError(t, w.Encode(a.datum(row)))
+		must(w.Write(must(wire.AppendEncode(nil, a.datum(row)))))
 	}
 	noError(t, w.Close())
 	return readFile(t, g, tb, codec{format: "avro", options: format.Options{Schema: schemaText(a.reader)}}, file.Bytes())
