@@ -37,6 +37,8 @@ linters:
         linters: [errcheck] # an abandoned listing, and a pipe that is closed with a cause
       - text: 'Error return value of `.*[Cc]lose` is not checked' # writers check Close explicitly
         linters: [errcheck]
+      - text: 'SA1019: .*compress/s2' # stored formats use S2
+        linters: [staticcheck]
       - path: _test\.go
         linters: [errcheck, misspell]
     generated: strict

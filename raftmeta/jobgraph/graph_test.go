@@ -48,19 +48,19 @@ func TestAGoodGraphIsValid(t *testing.T) {
 
 func TestEveryFaultOfAGraphIsNamed(t *testing.T) {
 	for text, spoil := range map[string]func(*Graph){
-		"has version 99":                          func(g *Graph) { g.Version = 99 },
-		"has no stage":                            func(g *Graph) { g.Stages = nil },
-		"has 257 stages":                          func(g *Graph) { g.Stages = make([]Stage, 257) },
-		"has 1025 edges":                          func(g *Graph) { g.Edges = make([]Edge, 1025) },
-		"has id 5":                                func(g *Graph) { g.Stages[1].ID = 5 },
-		`has the same name "in"`:                  func(g *Graph) { g.Stages[1].Name = "in" },
-		"name of 0 bytes":                         func(g *Graph) { g.Stages[1].Name = "" },
-		"has parallelism 0":                       func(g *Graph) { g.Stages[1].Parallelism = 0 },
-		"has parallelism 257":                     func(g *Graph) { g.Stages[1].Parallelism = 257 },
-		"has 0 operators":                         func(g *Graph) { g.Stages[2].Operators = nil },
+		"has version 99":         func(g *Graph) { g.Version = 99 },
+		"has no stage":           func(g *Graph) { g.Stages = nil },
+		"has 257 stages":         func(g *Graph) { g.Stages = make([]Stage, 257) },
+		"has 1025 edges":         func(g *Graph) { g.Edges = make([]Edge, 1025) },
+		"has id 5":               func(g *Graph) { g.Stages[1].ID = 5 },
+		`has the same name "in"`: func(g *Graph) { g.Stages[1].Name = "in" },
+		"name of 0 bytes":        func(g *Graph) { g.Stages[1].Name = "" },
+		"has parallelism 0":      func(g *Graph) { g.Stages[1].Parallelism = 0 },
+		"has parallelism 257":    func(g *Graph) { g.Stages[1].Parallelism = 257 },
+		"has 0 operators":        func(g *Graph) { g.Stages[2].Operators = nil },
 		"has the same id as an operator of stage": func(g *Graph) { g.Stages[2].Operators[0].ID = "out" },
-		"has no kind":                             func(g *Graph) { g.Stages[2].Operators[0].Kind = "" },
-		"not valid JSON":                          func(g *Graph) { g.Stages[0].Operators[0].Config = []byte("{") },
+		"has no kind":    func(g *Graph) { g.Stages[2].Operators[0].Kind = "" },
+		"not valid JSON": func(g *Graph) { g.Stages[0].Operators[0].Config = []byte("{") },
 		"configuration of 2097154 bytes": func(g *Graph) {
 			g.Stages[0].Operators[0].Config = []byte(`"` + strings.Repeat("x", MaxConfigBytes) + `"`)
 		},

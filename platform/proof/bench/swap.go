@@ -57,7 +57,7 @@ func runSwap(ctx context.Context, _ *config) (err error) {
 		}
 	}
 	stop()
-	<-fed // stopping ends the feed
+	<-fed //nolint:errcheck // stopping ends the feed
 	return err
 }
 

@@ -383,7 +383,10 @@ func hundredths(n int) string {
 
 func TestOtherEnginesWriteToTheSameTable(t *testing.T) {
 	o := startOthers(t)
-	c := &Catalog{Address: "http://" + javaCatalog.Shared(t).Address(), Table: "shop.europe." + uuid.NewString(), Credential: "weir:5ecret", Scope: "catalog", Client: &http.Client{}}
+	c := &Catalog{Address: "http://" + javaCatalog.Shared(t).Address(), Table: "shop." + uuid.NewString(), Credential: "weir:5ecret", Scope: "catalog", Client: &http.Client{}}
+	// PyIceberg cannot address a nested namespace of this catalog, because it decodes the separator %2E.
+	nested := &Catalog{Address: c.Address, Table: "shop.europe." + uuid.NewString(), Credential: c.Credential, Scope: c.Scope, Client: c.Client}
+	put(t, sinkOf(t, Config{Catalog: nested}, "id:int64", ""), 1, `{"id":1}`)
 	reach := object{"uri": c.Address, "credential": c.Credential}
 	do := func(command object) []string {
 		t.Helper()

@@ -82,7 +82,7 @@ func (s *sink) Publish(ctx context.Context, t connector.Transaction) error {
 		lost, err := s.findLoss(ctx, t.Previous)
 		if lost != nil {
 			final = lost
-			return nil
+			return nil //nolint:nilerr // final carries the error
 		}
 		if err == nil {
 			err = p.run(ctx)
