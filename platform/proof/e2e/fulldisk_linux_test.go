@@ -84,7 +84,7 @@ func TestAFullDiskGivesEveryPublisherTheSameError(t *testing.T) {
 			t.Fatal(got)
 		}
 	}
-	const insert = "INSERT INTO copies SELECT 'RANDOM' FROM events"
+	const insert = "CREATE PIPELINE pRANDOM AS INSERT INTO copies SELECT 'RANDOM' FROM events"
 	publishers := map[string]func() string{
 		"record":       call("POST", "/v1/topics/events", `{}`, false),
 		"large record": call("POST", "/v1/topics/events", `{"s":"`+strings.Repeat("x", 100_000)+`"}`, false),

@@ -157,7 +157,7 @@ func builtAnew(t *testing.T, place string) {
 	until("copies", func(rows, _, anew int) bool { return rows == published && anew == 0 })
 
 	w.restart(t, failpoint.EnvVar+"="+place+":1:kill")
-	r, err := w.client.Pipelines.ApplyPipeline(t.Context(), connect.NewRequest(&weirv1.ApplyPipelineRequest{Namespace: Namespace, File: fmt.Sprintf(writes, "-n"), Backfill: true}))
+	r, err := w.client.Pipelines.ApplyPipeline(t.Context(), connect.NewRequest(&weirv1.ApplyPipelineRequest{Namespace: Namespace, File: fmt.Sprintf(writes, "-n"), Backfill: true, Cascade: true}))
 	if err != nil {
 		t.Fatal(err)
 	}
