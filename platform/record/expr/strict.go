@@ -62,7 +62,8 @@ func (n *Node) canOverflow() bool {
 		divisor := n.Args[1].Value
 		return capped || n.Type.Kind.Integer() && (divisor == nil || divisor.Int == -1)
 	case "NEGATE", "ABS":
-		return n.Type.Kind.Integer() || n.Type.Kind.Interval()
+		constant := n.Args[0].Value
+		return n.Type.Kind.Integer() || n.Type.Kind.Interval() && (constant == nil || constant.Int == math.MinInt64)
 	case "ADD INTERVAL", "TIMESTAMPADD":
 		return n.shiftCanOverflow()
 	case castName, tryCastName, CheckedCast:
@@ -144,12 +145,14 @@ func allValid(u *unit, rows []int32, a []*Vector) bool {
 	switch name := u.node.Name; {
 	case name == "TO_TIMESTAMP_LTZ" && u.args[0].storage == inInts, u.storage == inWides && name == "/":
 		return u.out.Valid == nil
-	case name != "+" && name != "-" && name != "*":
+	case name == "ADD INTERVAL", name == "TIMESTAMPADD":
+		return shiftsFit(u.node, rows, a)
+	case name != "+" && name != "-" && name != "*" && name != "NEGATE" && name != "ABS":
 		return false
 	case u.storage == inWides:
 		return u.out.Valid == nil
 	}
-	x, y, width := magnitudeBits(a[0].Ints, rows), magnitudeBits(a[1].Ints, rows), 64
+	x, y, width := magnitudeBits(a[0].Ints, rows), magnitudeBits(a[len(a)-1].Ints, rows), 64
 	switch u.node.Type.Kind {
 	case sqltype.TinyInt:
 		width = 8

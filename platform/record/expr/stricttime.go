@@ -29,8 +29,22 @@ func (n *Node) shiftOperands() (time, amount int, unit float64) {
 
 func (n *Node) shiftCanOverflow() bool {
 	_, amount, unit := n.shiftOperands()
-	constant := n.Args[amount].Value
+	by := n.Args[amount]
+	if by.Op == OpCall && by.Name == "NEGATE" { // a subtraction
+		by = by.Args[0]
+	}
+	constant := by.Value
 	return constant == nil || math.Abs(float64(constant.Int)*unit) > maxUncheckedMicros
+}
+
+// shiftsFit is allValid for ADD INTERVAL and TIMESTAMPADD.
+func shiftsFit(n *Node, rows []int32, a []*Vector) bool {
+	time, amount, unit := n.shiftOperands()
+	from := math.Ldexp(1, magnitudeBits(a[time].Ints, rows))
+	if n.Type.Kind == sqltype.Date {
+		from *= microsPerDay
+	}
+	return from+math.Ldexp(unit, magnitudeBits(a[amount].Ints, rows)) <= maxTimeMicros
 }
 
 func checkShift(e *Eval, u *unit, i int32, a []*Vector) {
