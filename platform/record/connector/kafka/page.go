@@ -136,8 +136,8 @@ func (p *page) begin() error {
 	if p.base < previous || p.end <= p.base { // the checksum does not cover the base offset
 		return fmt.Errorf("%w: its base offset %d is out of order", errBatch, p.base)
 	}
-	if len(p.rest) > magicAt && int64(get.Uint64(p.rest)) < p.end { // the base offset of either batch is damaged
-		return fmt.Errorf("%w: its offsets from %d overlap those of the next batch", errBatch, p.base)
+	if len(p.rest) > magicAt && int64(get.Uint64(p.rest)) < p.base { // the base offset of either batch is damaged
+		return fmt.Errorf("%w: its base offset %d exceeds that of the next batch", errBatch, p.base)
 	}
 	if int64(get.Uint32(b[57:])) < p.end-p.base {
 		p.gapEnd = p.end

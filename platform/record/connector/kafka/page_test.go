@@ -51,3 +51,24 @@ func FuzzPage(f *testing.F) {
 		}
 	})
 }
+
+// A broker can return a batch twice. The reader must get past it, but must not return records with damaged offsets.
+func TestOnlyALowerOffsetInvalidatesThePrecedingBatch(t *testing.T) {
+	p := partOf("", samples[:3])
+	p, err := openPart(p.seal())
+	if err != nil {
+		t.Fatal(err)
+	}
+	one := p.appendBatch(nil, 7, 8, 9, func(b []byte) ([]byte, int16) { return b, 0 })
+	damaged := slices.Concat(one, one)
+	damaged[3] = 1 // the base offset of the first batch
+	for want, data := range map[int][]byte{3: slices.Concat(one, one), 0: damaged} {
+		pg, got := page{rest: data}, 0
+		for ok, _ := pg.next(new(entry)); ok; ok, _ = pg.next(new(entry)) {
+			got++
+		}
+		if got != want {
+			t.Errorf("read %d records, want %d", got, want)
+		}
+	}
+}
