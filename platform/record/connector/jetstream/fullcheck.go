@@ -26,6 +26,9 @@ func VerifyArchive(ctx context.Context, nc *nats.Conn, t Topic) (bytes int64, er
 	if watch == nil {
 		return 0, errNoArchiveStore
 	}
+	if _, err := watch.store.Newest(ctx, dir); err != nil { // any object that cannot be listed stops the archiver
+		return 0, err
+	}
 	for name != "" {
 		a, err := watch.store.Open(ctx, dir, name)
 		if bytes = 0; err == nil {
