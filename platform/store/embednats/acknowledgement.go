@@ -26,7 +26,7 @@ func (s *Server) Acknowledge(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, acknowledgeTimeout)
 	defer cancel()
-	return s.syncer.confirm(ctx, s.syncer.urgentRound(nil))
+	return s.syncer.confirm(ctx, s.syncer.urgentRound(clientWrite{}))
 }
 
 // confirmation is the outcome of a round for the clients that wait for an acknowledgement.
@@ -57,11 +57,26 @@ var streamChanges = []string{
 	server.JSApiStreamPurgeResponseType, server.JSApiMsgDeleteResponseType,
 }
 
-// confirmsWrite reports whether the payload of a response can confirm a write, and returns the written files that the syncer
-// does not find by itself, relative to JetStream's directory. A false positive costs only the wait for a sync.
-func confirmsWrite(payload []byte) (confirms bool, files []string) {
+// clientWrite describes the writes that some responses confirm.
+type clientWrite struct {
+	// streams have stored a message.
+	streams []string
+	// files are relative to JetStream's directory. The syncer does not find them by itself.
+	files []string
+}
+
+// add reports whether the payload of a response can confirm a write. A false positive costs only the wait for a sync.
+func (w *clientWrite) add(payload []byte) (confirms bool) {
 	if !bytes.Contains(payload, []byte(`"io.nats.jetstream.api.`)) {
-		return bytes.Contains(payload, []byte(`"seq":`)), nil // the acknowledgement of a message or a batch
+		if !bytes.Contains(payload, []byte(`"seq":`)) { // the acknowledgement of a message or a batch
+			return false
+		}
+		_, name, _ := bytes.Cut(payload, []byte(`"stream":"`))
+		name, _, _ = bytes.Cut(name, []byte(`"`))
+		if n := len(w.streams); len(name) <= server.JSMaxNameLen && (n == 0 || w.streams[n-1] != string(name)) {
+			w.streams = append(w.streams, string(name))
+		}
+		return true
 	}
 	var response struct {
 		Type   string `json:"type"`
@@ -72,14 +87,15 @@ func confirmsWrite(payload []byte) (confirms bool, files []string) {
 		} `json:"config"`
 	}
 	if json.Unmarshal(payload, &response) != nil || response.Type == "" {
-		return true, nil
+		return true
 	}
 	if response.Type != server.JSApiConsumerCreateResponseType {
-		return slices.Contains(streamChanges, response.Type), nil
+		return slices.Contains(streamChanges, response.Type)
 	}
 	if response.Config.InMemory || strings.ContainsAny(response.Stream+response.Name, "./\x00") || max(len(response.Stream), len(response.Name)) > server.JSMaxNameLen {
-		return false, nil
+		return false
 	}
 	dir := filepath.Join(server.DEFAULT_GLOBAL_ACCOUNT, "streams", response.Stream, "obs", response.Name)
-	return true, []string{filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum), filepath.Join(dir, storecheck.ConsumerState), dir, filepath.Dir(dir)}
+	w.files = append(w.files, filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum), filepath.Join(dir, storecheck.ConsumerState), dir, filepath.Dir(dir))
+	return true
 }

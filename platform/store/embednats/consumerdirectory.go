@@ -16,7 +16,7 @@ const (
 	lookupTimeout     = 5 * time.Second
 )
 
-// consumerDirectory looks up the owners of consumers in JetStream.
+// consumerDirectory looks up consumers and their owners in JetStream.
 type consumerDirectory struct {
 	conn *nats.Conn
 	// quotaLocks has a *sync.Mutex per owner, so that its connections cannot all pass the check with the same count.
@@ -31,14 +31,23 @@ func (d consumerDirectory) request(subject string, body []byte, response any) er
 	return json.Unmarshal(m.Data, response)
 }
 
-// owner returns an empty string for a consumer that does not exist or has no owner.
-func (d consumerDirectory) owner(stream, consumer string) (string, error) {
+// info returns nil for a consumer that does not exist.
+func (d consumerDirectory) info(id consumerID) (*server.ConsumerInfo, error) {
 	var r server.JSApiConsumerInfoResponse
-	err := d.request(fmt.Sprintf(server.JSApiConsumerInfoT, stream, consumer), nil, &r)
+	err := d.request(fmt.Sprintf(server.JSApiConsumerInfoT, id.stream, id.name), nil, &r)
 	if err == nil && r.Error != nil && r.Error.Code >= 500 {
 		err = r.Error
 	}
-	return ownerOf(r.ConsumerInfo), err
+	if err != nil || r.ConsumerInfo == nil || r.Config == nil {
+		return nil, err
+	}
+	return r.ConsumerInfo, nil
+}
+
+// owner returns an empty string for a consumer that does not exist or has no owner.
+func (d consumerDirectory) owner(stream, consumer string) (string, error) {
+	c, err := d.info(consumerID{stream, consumer})
+	return ownerOf(c), err
 }
 
 func ownerOf(c *server.ConsumerInfo) string {

@@ -117,6 +117,7 @@ type Server struct {
 	port       *clientPort
 	early      bool // see Options.AcknowledgeEarly
 	guard      *storeGuard
+	copies     *consumerCopies
 	recovery   *recovery
 	stop       context.CancelFunc // of the recovery and the background goroutines
 	background sync.WaitGroup
@@ -147,11 +148,13 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	out.port = newClientPort(o, out.Pipe, log.log)
 	out.auth = &tokenAuth{port: out.port, clients: map[uint64]*tokenClient{}}
 	out.guard = newStoreGuard(out.launcher, dir, o, log)
-	out.recovery = &recovery{guard: out.guard, log: log, admit: out.admitClients}
+	out.copies = newConsumerCopies(out.guard)
+	out.recovery = &recovery{guard: out.guard, copies: out.copies, log: log, admit: out.admitClients}
 	if err := out.guard.open(ctx); err != nil {
 		out.Close()
 		return nil, fmt.Errorf("cannot start the embedded NATS server in %s: %w", o.DataDir, err)
 	}
+	out.copies.copyAll()
 	out.launcher.admit(true)
 	if o.Cluster == nil {
 		syncing, stop := context.WithCancel(context.Background())
@@ -171,7 +174,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 			log.log.Warn("cannot adapt the size of message blocks in this NATS version; each active topic can take 8 MiB of memory", "error", err)
 		}
 	})
-	if err := out.openPort(o.Listen); err != nil {
+	if err := out.openPort(watching, o.Listen); err != nil {
 		out.Close()
 		return nil, err
 	}
@@ -229,12 +232,14 @@ func (s *Server) admitClients(ctx context.Context) error {
 	return nil
 }
 
-func (s *Server) openPort(address string) error {
+func (s *Server) openPort(ctx context.Context, address string) error {
 	s.port.consumers = consumerDirectory{conn: s.disk, quotaLocks: new(sync.Map)}
-	switch {
-	case address == "":
+	if address == "" {
 		return nil
-	case s.early:
+	}
+	s.port.reads, s.port.copies = newReadGuard(s.guard, s.port.consumers), s.copies
+	s.background.Go(func() { s.port.reads.run(ctx) })
+	if s.early {
 		return s.port.open(address, nil)
 	}
 	return s.port.open(address, s.syncer)
@@ -331,6 +336,7 @@ func (s *Server) Close() {
 	if s.stop != nil {
 		s.stop()
 		s.background.Wait()
+		s.copies.copyAll()
 		s.guard.checkAllBlocks()
 		s.guard.known() // only a running JetStream shows which damaged streams have been deleted
 	}

@@ -136,6 +136,7 @@ func TestAnEmptyConsumerStateIsFoundAfterACrash(t *testing.T) {
 	r.start()
 	r.consume(3)
 	r.kill()
+	r.must(os.RemoveAll(r.path("obs/d/weir-copy")))
 	r.must(os.Truncate(r.path("obs/d/o.dat"), 0))
 	r.start()
 	r.requireOffline("o.dat is empty")

@@ -7,6 +7,8 @@ import (
 // watchStores starts the goroutines that find and handle damage and failed writes. They end with ctx.
 func (s *Server) watchStores(ctx context.Context) error {
 	s.background.Go(func() { s.recovery.run(ctx) })
+	s.background.Go(func() { s.copies.run(ctx) })
+	s.background.Go(func() { (&lengthRecorder{guard: s.guard}).run(ctx) })
 	if s.syncer == nil {
 		s.background.Go(func() { s.compareReplicas(ctx) })
 	} else {

@@ -16,27 +16,27 @@ type fileStore struct {
 	config *server.FileStoreConfig
 }
 
-// streamStores returns the stores of an account's streams. It returns none while JetStream is disabled.
-func streamStores(account *server.Account) ([]server.StreamStore, error) {
+// streamStores returns the stores of an account's streams by name. It returns none while JetStream is disabled.
+func streamStores(account *server.Account) (map[string]server.StreamStore, error) {
 	var jetStream reflect.Value
 	err := readLocked(reflect.ValueOf(account), "js", reflect.Pointer, func(js reflect.Value) { jetStream = js.Elem() })
 	if err != nil || !jetStream.IsValid() {
 		return nil, err
 	}
-	var streams []any
+	streams := map[string]any{}
 	err = readLocked(jetStream.Addr(), "streams", reflect.Map, func(byName reflect.Value) {
 		for entries := byName.MapRange(); entries.Next(); {
-			streams = append(streams, entries.Value().Interface())
+			streams[entries.Key().String()] = entries.Value().Interface()
 		}
 	})
-	stores := make([]server.StreamStore, 0, len(streams))
-	for _, stream := range streams { // without the account's lock, because a stream's lock can be held during a sync
+	stores := make(map[string]server.StreamStore, len(streams))
+	for name, stream := range streams { // without the account's lock, because a stream's lock can be held during a sync
 		s, ok := stream.(interface{ Store() server.StreamStore })
 		if !ok {
 			return nil, fmt.Errorf("type %T has no method Store", stream)
 		}
 		if store := s.Store(); store != nil {
-			stores = append(stores, store)
+			stores[name] = store
 		}
 	}
 	return stores, err

@@ -9,9 +9,6 @@ import (
 	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 )
 
-// maxListedDeletions excludes a stream from the checks that require its full state, which lists each deleted message.
-const maxListedDeletions = 1 << 20
-
 // checkBlocks reports an open stream as damaged if it has lost one of some blocks, or any block if numbers is nil.
 func (g *storeGuard) checkBlocks(store storecheck.Store, numbers []uint64) {
 	state := g.streamStore(store.Name())
@@ -44,7 +41,7 @@ func (g *storeGuard) reportUnlinked(store storecheck.Store, damage *storecheck.D
 func hasSmallState(state server.StreamStore) bool {
 	var now server.StreamState
 	state.FastState(&now)
-	return now.NumDeleted <= maxListedDeletions
+	return now.NumDeleted <= storecheck.MaxListedDeletions
 }
 
 // checkLostData reports the messages that JetStream has dropped since it opened a stream.

@@ -46,7 +46,7 @@ func (r *guardRig) repair() {
 }
 
 func TestARemovedFileKeepsItsStreamOffline(t *testing.T) {
-	for _, file := range []string{"", "msgs", "msgs/1.blk", "msgs/2.blk", "msgs/4.blk", "obs/d", "obs/d/o.dat", "obs/d/meta.inf"} {
+	for _, file := range []string{"", "msgs", "msgs/1.blk", "msgs/2.blk", "msgs/4.blk", "obs/d"} {
 		for _, running := range []bool{false, true} {
 			for _, restored := range []bool{false, true} {
 				if running && strings.HasPrefix(file, "obs") { // JetStream has their content
@@ -228,28 +228,5 @@ func TestIntendedRemovalsAreNotDamage(t *testing.T) {
 				r.requireNoDamage()
 			})
 		}
-	}
-}
-
-func TestADamagedConsumerIsRestoredOrReported(t *testing.T) {
-	t.Parallel()
-	r := newGuardRig(t)
-	r.start()
-	r.consume(3)
-	r.server.Close()
-	r.must(os.Remove(r.path("obs/d/meta.sum")))
-	r.requirePosition(3)
-
-	r.must(os.Truncate(r.path("obs/d/o.dat"), 3))
-	r.start()
-	r.must(r.server.recovery.again(t.Context()))
-	r.requireOffline("o.dat is truncated")
-	r.server.Close()
-
-	r.must(storecheck.Inventory{}.Write(r.dir)) // as after a crash
-	r.start()
-	defer r.server.Close()
-	if defects, _, err := r.server.Defects(t.Context(), false); err != nil || len(defects) != 1 || !defects[0].Consumer {
-		t.Errorf("found %v: %v", defects, err)
 	}
 }

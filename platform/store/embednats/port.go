@@ -43,6 +43,8 @@ type clientPort struct {
 	isOwner    func(net.Conn) bool // can be nil
 	syncer     *syncer             // nil if acknowledgements are not held
 	consumers  consumerDirectory
+	reads      *readGuard // nil if no output but acknowledgements is held
+	copies     *consumerCopies
 	memory     *memory.Account
 	log        *slog.Logger
 	maxClients int
@@ -123,7 +125,7 @@ func (p *clientPort) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	defer p.remove(r)
-	if err := r.run(ctx); errors.Is(err, errSlowClient) || errors.Is(err, errNamespaceFull) {
+	if err := r.run(ctx); errors.Is(err, errSlowClient) || errors.Is(err, errNamespaceFull) || errors.Is(err, errDamaged) {
 		p.log.Warn("closed the connection of a NATS client", "client", conn.RemoteAddr().String(), "error", err)
 	} else {
 		p.log.Debug("a NATS client has disconnected", "client", conn.RemoteAddr().String(), "error", err)

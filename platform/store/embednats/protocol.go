@@ -28,6 +28,9 @@ type scanner struct {
 	response func(payload []byte)
 	// selects, if set, receives every control line, and reports whether response receives the payload instead.
 	selects func(line []byte) bool
+	// started, if set, receives the subjects of each message, which are valid until it returns. It reports whether response
+	// receives the payload in any case.
+	started func(subject, reply []byte) bool
 	// skipped, if set, receives the parts of all other payloads, with their line ends.
 	skipped func(part []byte)
 
@@ -90,21 +93,35 @@ func (s *scanner) payload(part []byte) {
 
 func (s *scanner) controlLine(line []byte) {
 	selected := s.selects != nil && s.selects(line)
-	var operation, last []byte
+	var first [4][]byte
+	var last []byte
 	fields := 0
 	for field := range bytes.FieldsFuncSeq(line, func(r rune) bool { return r == ' ' || r == '\t' || r == '\r' }) {
-		if fields++; fields == 1 {
-			operation = field
+		if fields < len(first) {
+			first[fields] = field
 		}
-		last = field
+		fields, last = fields+1, field
 	}
-	is := func(name string) bool { return bytes.EqualFold(operation, []byte(name)) }
-	if !is("MSG") && !is("PUB") && !is("HMSG") && !is("HPUB") {
+	operation, sizes := first[0], 1
+	if len(operation) > 0 && (operation[0] == 'H' || operation[0] == 'h') {
+		operation, sizes = operation[1:], 2
+	}
+	delivers, replyAt := bytes.EqualFold(operation, []byte("MSG")), 2
+	if delivers {
+		replyAt++
+	} else if !bytes.EqualFold(operation, []byte("PUB")) {
 		return
 	}
-	if size, err := strconv.ParseUint(string(last), 10, 30); err == nil {
-		s.size = int(size) + lineEndBytes
-		s.left = s.size
-		s.inspect = s.response != nil && size <= maxInspectedBytes && (selected || s.selects == nil && (fields == 4 && is("MSG") || fields == 5 && is("HMSG")))
+	size, err := strconv.ParseUint(string(last), 10, 30)
+	if err != nil {
+		return
 	}
+	var reply []byte
+	if fields > replyAt+sizes {
+		reply = first[replyAt]
+	}
+	selected = s.started != nil && s.started(first[1], reply) || selected || s.selects == nil && delivers && fields == replyAt+sizes
+	s.size = int(size) + lineEndBytes
+	s.left = s.size
+	s.inspect = s.response != nil && size <= maxInspectedBytes && selected
 }

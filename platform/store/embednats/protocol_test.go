@@ -51,8 +51,12 @@ func FuzzScanner(f *testing.F) {
 		if !slices.Equal(got, want) || incomplete != left || (err == nil) != (wantErr == nil) {
 			t.Fatalf("in chunks: %q, %d, %v; whole: %q, %d, %v", got, incomplete, err, want, left, wantErr)
 		}
+		parseAckSubject(stream)
 		for _, payload := range got {
-			confirmsWrite([]byte(payload))
+			for _, read := range storedReads {
+				read.depends([]byte(payload))
+			}
+			new(clientWrite).add([]byte(payload))
 		}
 	})
 }

@@ -29,9 +29,10 @@ const (
 
 // recovery restarts the server after a write error, when a stream is damaged, or when JetStream has disabled itself.
 type recovery struct {
-	guard *storeGuard
-	log   *logger
-	admit func(context.Context) error // lets the clients reconnect
+	guard  *storeGuard
+	copies *consumerCopies
+	log    *logger
+	admit  func(context.Context) error // lets the clients reconnect
 
 	mu    sync.Mutex // guards what follows
 	why   string     // empty: streams take messages
@@ -135,6 +136,7 @@ func (r *recovery) again(ctx context.Context) error {
 		if err := r.guard.launcher.disconnect(); err != nil {
 			return fmt.Errorf("disconnect the clients: %w", err)
 		}
+		r.copies.copyAll()
 		r.guard.checkAllBlocks()
 		r.guard.known()
 	}
@@ -151,6 +153,7 @@ func (r *recovery) again(ctx context.Context) error {
 	if err := r.guard.open(ctx); err != nil {
 		return fmt.Errorf("start JetStream: %w", err)
 	}
+	r.copies.copyAll()
 	if err := r.admit(ctx); err != nil {
 		return fmt.Errorf("admit the clients: %w", err)
 	}

@@ -33,6 +33,8 @@ type page struct {
 	data []byte
 	// synced is done when the last acknowledgement that ends in the page is durable. It is nil if there is none.
 	synced *confirmation
+	// holds must succeed before the page is sent.
+	holds []hold
 }
 
 var pages = sync.Pool{New: func() any { return &page{data: make([]byte, 0, pageBytes)} }}
@@ -53,6 +55,8 @@ type relay struct {
 	held       int64 // the bytes in transit
 	heldSince  time.Time
 	progressed time.Time // when held last decreased
+
+	awaited awaitedResponses
 
 	wake   chan struct{}
 	mu     sync.Mutex // guards the following fields
@@ -166,8 +170,7 @@ func readChunks(from io.Reader, use func(chunk []byte) error) error {
 // upload copies the client's input to the server, which allocates a whole message when the message starts. It returns nil if
 // the server has closed the connection, because its last output can contain the reason.
 func (r *relay) upload(server io.Writer, client net.Conn) error {
-	var input scanner
-	held := 0
+	input, held := r.watchRequests(), 0
 	err := readChunks(client, func(chunk []byte) error {
 		if err := input.scan(chunk); err != nil {
 			return err
@@ -204,32 +207,30 @@ func (r *relay) stalled(err error) error {
 
 // receive queues the server's output until the server closes the connection.
 func (r *relay) receive(server net.Conn) {
-	var output scanner
 	var confirms bool
-	var files []string
+	var written clientWrite
+	watch := outputWatch{relay: r}
+	output := scanner{started: watch.message}
 	if r.port.syncer != nil {
-		output.response = func(payload []byte) {
-			ok, written := confirmsWrite(payload)
-			confirms, files = confirms || ok, append(files, written...)
-		}
+		output.response = func(payload []byte) { confirms = written.add(payload) || confirms }
 	}
 	_ = readChunks(server, func(chunk []byte) error { // any error ends the connection
-		confirms, files = false, nil
+		confirms, written.files, written.streams = false, nil, written.streams[:0]
 		err := output.scan(chunk)
 		var synced *confirmation
 		if confirms {
-			synced = r.port.syncer.urgentRound(files)
+			synced = r.port.syncer.urgentRound(written)
 		}
-		r.queue(chunk, synced, false)
+		r.queue(chunk, synced, watch.take(), false)
 		return err
 	})
 	r.mu.Lock()
 	notice := r.notice
 	r.mu.Unlock()
-	r.queue(notice, nil, true)
+	r.queue(notice, nil, nil, true)
 }
 
-func (r *relay) queue(chunk []byte, synced *confirmation, last bool) {
+func (r *relay) queue(chunk []byte, synced *confirmation, holds []hold, last bool) {
 	r.mu.Lock()
 	added := 0
 	for len(chunk) > 0 {
@@ -237,6 +238,7 @@ func (r *relay) queue(chunk []byte, synced *confirmation, last bool) {
 			r.output, added = append(r.output, pages.Get().(*page)), added+1
 		}
 		p := r.output[len(r.output)-1]
+		p.holds, holds = append(p.holds, holds...), nil
 		n := min(len(chunk), pageBytes-len(p.data))
 		if p.data, chunk = append(p.data, chunk[:n]...), chunk[n:]; synced != nil {
 			p.synced = synced
@@ -258,12 +260,15 @@ func (p *page) accepts(synced *confirmation) bool {
 func (r *relay) deliver(ctx context.Context, client net.Conn) error {
 	for {
 		p, err := r.next(ctx)
+		for i := 0; err == nil && i < len(p.holds); i++ {
+			err = p.holds[i](ctx)
+		}
 		if err != nil {
 			return err
 		}
 		_ = client.SetWriteDeadline(time.Now().Add(r.port.stall)) // the write fails too
 		_, err = client.Write(p.data)
-		p.data, p.synced = p.data[:0], nil
+		p.data, p.synced, p.holds = p.data[:0], nil, nil
 		pages.Put(p)
 		if r.port.hold(r, -pageBytes); err != nil {
 			return r.stalled(err)

@@ -154,7 +154,10 @@ func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.List
 			return noted
 		}
 		closed.Replica = true
-		return closed.CheckRecords() // the metadata of the cluster has the configuration
+		if err := closed.CheckRecords(); err != nil { // the metadata of the cluster has the configuration
+			return err
+		}
+		return store.RestoreConsumers()
 	}
 	if _, valid := store.Config(); !valid && store.HasRecords() && !store.AwaitsCreation() && (g.opened || !storecheck.IsTopic(store.Name())) {
 		return &storecheck.Damage{Cause: fmt.Sprintf("the configuration in %s/%s is missing or corrupt", store, server.JetStreamMetaFile)}
@@ -162,6 +165,9 @@ func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.List
 	closed.Unsynced, closed.End = singleUnsynced, end
 	streamindex.Restore(string(store), g.log.log)
 	if err := closed.CheckRecords(); err != nil {
+		return err
+	}
+	if err := store.RestoreConsumers(); err != nil {
 		return err
 	}
 	return closed.CheckConsumers()
@@ -331,9 +337,7 @@ func (g *storeGuard) writeInventory(synced bool) error {
 		return g.inventory.Write(g.dir)
 	}
 	for _, store := range stores {
-		if err := g.inventory[store.Name()].AddConsumers(store, since, syncFile); err != nil {
-			return err
-		}
+		g.inventory[store.Name()].Consumers = store.DurableConsumers()
 	}
 	if err := g.inventory.Write(g.dir); err != nil {
 		return err

@@ -54,7 +54,7 @@ func (r *guardRig) must(err error) {
 
 func (r *guardRig) start() {
 	var err error
-	r.server, err = Start(r.Context(), Options{DataDir: r.dir})
+	r.server, err = Start(r.Context(), Options{DataDir: r.dir, Listen: "127.0.0.1:0"})
 	r.must(err)
 	r.js, err = jetstream.New(connect(r.T, r.server))
 	r.must(err)

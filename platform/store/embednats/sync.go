@@ -81,6 +81,7 @@ type syncer struct {
 	nextUrgent *confirmation // likewise
 	appended   []string      // the files outside the streams that the next round covers
 	written    []string      // other files and directories that it syncs
+	published  []string      // the streams that have stored a message of a plain client
 }
 
 // startSyncer syncs until ctx ends, and then once more. What is written is on the disk
@@ -186,12 +187,13 @@ func (s *syncer) nextRound(path string) <-chan struct{} {
 }
 
 // urgentRound joins the next round on behalf of a client, and starts it as soon as the current one has ended. The round also syncs
-// some files in JetStream's directory.
-func (s *syncer) urgentRound(files []string) *confirmation {
+// the files of a write.
+func (s *syncer) urgentRound(w clientWrite) *confirmation {
 	defer signal(s.urgent)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, name := range files {
+	s.published = append(s.published, w.streams...)
+	for _, name := range w.files {
 		s.written = append(s.written, filepath.Join(s.accounts.path, name))
 	}
 	if s.nextUrgent == nil {
@@ -236,10 +238,11 @@ func (s *syncer) round() (synced, whole bool) {
 		}
 	}
 	s.mu.Lock()
-	waiting, appended, paths := s.waiting, s.appended, append(s.again, s.written...)
-	s.waiting, s.next, s.nextUrgent, s.appended, s.written = nil, nil, nil, nil, nil
+	waiting, appended, published, paths := s.waiting, s.appended, s.published, append(s.again, s.written...)
+	s.waiting, s.next, s.nextUrgent, s.appended, s.written, s.published = nil, nil, nil, nil, nil, nil
 	s.mu.Unlock()
 	paths = s.otherAppends(append(paths, s.unsynced()...), appended)
+	s.recordLengths(published)
 	s.again, synced = nil, len(paths)+len(s.journal.appended) > 0
 	s.report(s.unread)
 	s.report(s.journal.rotate())

@@ -77,6 +77,9 @@ func (g *storeGuard) verify(ctx context.Context, v *storecheck.Verifier, r verif
 	default:
 		var err error
 		want := storecheck.Range{From: r.From, To: r.To}
+		if open.Quick = r.Quick; !r.Since.IsZero() {
+			want.From = min(max(want.From, state.GetSeqFromTime(r.Since)), want.To)
+		}
 		if response.Through, response.End, err = v.Check(open, want); err != nil && backoff.Sleep(ctx, confirmAfter) {
 			response.Through, response.End, err = v.Check(open, want)
 		}

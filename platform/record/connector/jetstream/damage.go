@@ -101,7 +101,7 @@ func (f *feed) checkGap(ctx context.Context, m *nats.Msg, d delivery, wait time.
 	if d.stream > f.last+1 {
 		err = f.verifyGap(ctx, d.stream-1, f.gaps.end && !f.seesAll() && time.Since(time.Unix(0, d.timeNanos)) < recentAge)
 	}
-	if err == nil && !f.gaps.external && isMisshapen(m) {
+	if err == nil && !f.gaps.external && d.stream > f.gaps.through && mayHaveWrongLength(m, d) {
 		err = f.verifyGap(ctx, d.stream, false)
 	}
 	if err != nil {
@@ -112,10 +112,11 @@ func (f *feed) checkGap(ctx context.Context, m *nats.Msg, d delivery, wait time.
 	return nil
 }
 
-// isMisshapen reports whether a message may have a wrong subject length or header length, which NATS's checksum does not cover.
-func isMisshapen(m *nats.Msg) bool {
+// mayHaveWrongLength reports whether the length of a message's subject or headers may have changed, which NATS's checksum does
+// not cover. Weir's own messages show that by their form, but those of plain clients do not.
+func mayHaveWrongLength(m *nats.Msg, d delivery) bool {
 	if _, plain := subjectKey(m.Subject); plain {
-		return false
+		return time.Since(time.Unix(0, d.timeNanos)) >= recentAge
 	}
 	headers := m.Size() - len(m.Subject) - len(m.Reply) - len(m.Data)
 	if headers == 0 {

@@ -143,6 +143,31 @@ func TestReadersStopAtAChangedLength(t *testing.T) {
 	}
 }
 
+// The form of a plain client's record does not show where its key ends.
+func TestReadersStopAtAChangedLengthOfAPlainRecord(t *testing.T) {
+	t.Parallel()
+	dirs, topic := map[string]string{}, Topic{}
+	for name := range damageReaders {
+		dirs[name] = t.TempDir()
+		runEmbedded(t, dirs[name], func(nc *nats.Conn) { topic = publishBlocks(t, nc, 1) })
+		os.Remove(filepath.Join(dirs[name], "shutdown-inventory"))
+		path := filepath.Join(dirs[name], "jetstream/$G/streams", topic.Stream, "msgs/1.blk")
+		content, _ := os.ReadFile(path)
+		content[blockfile.PrefixBytes-2]++
+		if err := errors.Join(os.WriteFile(path, content, 0), os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	time.Sleep(recentAge) // newer records are in the server's memory
+	for name, read := range damageReaders {
+		runEmbedded(t, dirs[name], func(nc *nats.Conn) {
+			if n, err := read(t, nc, topic); !errors.As(err, new(*DamageError)) {
+				t.Errorf("%s returned %d records: %v", name, n, err)
+			}
+		})
+	}
+}
+
 // The damage escapes the checks at startup, except in the last block.
 func TestReadersStopAtDamage(t *testing.T) {
 	for name, read := range damageReaders {

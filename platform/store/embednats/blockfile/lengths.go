@@ -6,7 +6,7 @@ import (
 )
 
 // NATS's checksum omits the lengths of the subject and of the headers, so a changed one moves bytes between the subject, the
-// headers and the payload. The subjects of a topic, and the headers that Weir writes, show where they have to end:
+// headers and the payload. Even without LengthSums, the subjects of a topic and the headers that Weir writes show where they end:
 //
 //	weir.t.<namespace>.<topic>.<partition>.r        or .a
 //	weir.t.<namespace>.<topic>.<partition>.k.<key>  with the headers of a plain client, which need not be valid

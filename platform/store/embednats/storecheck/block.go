@@ -25,6 +25,8 @@ type block struct {
 	// firstTime and lastTime are those of the intact messages, in nanoseconds.
 	firstTime, lastTime int64
 	holes               []hole
+	// cached means that an earlier check has read the block.
+	cached bool
 }
 
 // hole is a part of a block that contains no intact record.
@@ -56,15 +58,30 @@ func (s Store) readBlock(n uint64) ([]byte, error) {
 }
 
 func (s Store) scanBlock(n uint64) (block, error) {
+	sums := blockfile.LoadLengthSums(s.blockPath(n))
 	data, err := s.readBlock(n)
-	b := scanRecords(data, blockfile.BlockHash(s.Name(), n))
+	b := scanContent(data, blockfile.BlockHash(s.Name(), n), sums)
 	b.number = n
 	return b, err
 }
 
-func scanRecords(data []byte, h hash.Hash64) (b block) {
+// scanContent consults the sums only if the checksums reveal nothing, because a torn write also changes lengths.
+func scanContent(data []byte, h hash.Hash64, sums blockfile.LengthSums) block {
+	b := scanRecords(data, h, blockfile.Span{})
+	if changed := sums.Changed(data); changed.End > 0 && (b.holes == nil || b.holes[0].start >= changed.End) {
+		return scanRecords(data, h, changed)
+	}
+	return b
+}
+
+// scanRecords treats the records in a span as corrupt.
+func scanRecords(data []byte, h hash.Hash64, corrupt blockfile.Span) (b block) {
 	budget := maxCandidateBytes
 	for at := 0; at < len(data); {
+		if at == corrupt.Start && at < corrupt.End {
+			b.holes, at = append(b.holes, hole{start: at, end: corrupt.End}), corrupt.End
+			continue
+		}
 		r := recordAt(data, at)
 		if r != nil && r.Intact(h) {
 			b.add(r)

@@ -71,7 +71,7 @@ func KeepsAll(c *server.StreamConfig) bool {
 }
 
 func (s Store) checkFile(name string, entry fs.DirEntry) error {
-	if entry.IsDir() || strings.HasPrefix(name, "weir-") {
+	if entry.IsDir() || strings.HasPrefix(name, "weir-") || strings.HasPrefix(entry.Name(), consumerCopy) {
 		return nil
 	}
 	if !isSnapshot(name) {

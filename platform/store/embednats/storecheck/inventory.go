@@ -38,8 +38,8 @@ type Listing struct {
 	Files map[string]*listedFile        `json:"files"`
 	// Last is the last sequence.
 	Last uint64 `json:"last,omitempty"`
-	// Consumers has the files of the durable consumers, by consumer.
-	Consumers map[string]map[string]*listedFile `json:"consumers,omitempty"`
+	// Consumers has the names of the durable consumers.
+	Consumers []string `json:"durable_consumers,omitempty"`
 	// Missing means that the stream's directory has been found missing.
 	Missing bool `json:"missing,omitempty"`
 	// DamagedConsumers means that a consumer has been found damaged. Like Missing, it outlasts the seal.

@@ -14,7 +14,7 @@ import (
 type OldestBlock struct {
 	Block uint64 `json:"block"`
 	Size  int64  `json:"size"`
-	// Time is that of the first record, in nanoseconds.
+	// Time is that of the last record that the block's sums cover, or else of the first one, in nanoseconds.
 	Time int64 `json:"time"`
 }
 
@@ -30,7 +30,7 @@ func (s Store) DescribeOldest(n uint64) OldestBlock {
 	if _, readErr := io.ReadFull(f, head); err != nil || readErr != nil {
 		return OldestBlock{}
 	}
-	return OldestBlock{n, info.Size(), head.Time()}
+	return OldestBlock{n, info.Size(), max(head.Time(), blockfile.LoadLengthSums(s.blockPath(n)).LastTime)}
 }
 
 // hasLostOldest reports whether the oldest block of a topic is gone, although neither its limits nor the archiver nor a deletion

@@ -19,8 +19,12 @@ const (
 	// maxBlocksPerCheck limits the duration of a call of Verifier.Check.
 	maxBlocksPerCheck = 8
 	// The readers of a stream's partitions share the results for cachedBlocks blocks, each for cacheAge.
-	cachedBlocks = 1024
+	cachedBlocks = 1 << 14
 	cacheAge     = 10 * time.Second
+	// rereadBytesPerSecond limits how often quick checks of a large range read its unchanged blocks again.
+	rereadBytesPerSecond = 8 << 20
+	// MaxListedDeletions excludes a stream from the checks that require its full state, which lists each deleted message.
+	MaxListedDeletions = 1 << 20
 )
 
 // StreamState is the part of server.StreamStore that the checks use.
@@ -40,6 +44,9 @@ type Open struct {
 	// Trimmed reports whether the oldest block has been removed since then. NATS also counts a block as lost that a purge removes
 	// during a read, so the messages before the first one are then ignored. It can be nil.
 	Trimmed func() bool
+	// Quick bounds the cost of frequent checks of large ranges. The results for unchanged blocks are kept longer, and a stream
+	// with more than MaxListedDeletions is checked only for corrupt records.
+	Quick bool
 }
 
 // Verifier checks open streams. It is safe for concurrent use.
@@ -69,7 +76,12 @@ func (v *Verifier) Check(o Open, want Range) (through uint64, end bool, err erro
 	}
 	want.To = min(want.To, before.LastSeq)
 	if want.From = max(want.From, before.FirstSeq, 1); want.From > want.To {
-		return want.To, want.To == before.LastSeq, o.CheckLost(o.State.State())
+		return want.To, want.To == before.LastSeq, o.CheckLost(o.fullState())
+	}
+	maxAge := cacheAge
+	if o.Quick {
+		share := float64(want.To-want.From) / float64(before.LastSeq-before.FirstSeq+1)
+		maxAge += time.Duration(share * float64(before.Bytes) / rereadBytesPerSecond * float64(time.Second))
 	}
 	numbers, err := o.Store.blocks()
 	if err != nil {
@@ -79,7 +91,7 @@ func (v *Verifier) Check(o Open, want Range) (through uint64, end bool, err erro
 		first, _ := blockfile.FirstSequence(o.Store.blockPath(numbers[i])) // with 0, the search can end too late
 		return first > want.From
 	})
-	through, err = o.check(numbers[max(later-1, 0):], want, maxBlocksPerCheck, v.scan)
+	through, err = o.check(numbers[max(later-1, 0):], want, maxBlocksPerCheck, func(s Store, n uint64) (block, error) { return v.scan(s, n, maxAge) })
 	if err != nil { // the search may have failed, or NATS has changed a file concurrently
 		if numbers, err = o.Store.blocks(); err == nil {
 			through, err = o.check(numbers, want, math.MaxInt, Store.scanBlock)
@@ -88,14 +100,15 @@ func (v *Verifier) Check(o Open, want Range) (through uint64, end bool, err erro
 	return through, through >= before.LastSeq, err
 }
 
-func (v *Verifier) scan(s Store, n uint64) (block, error) {
+func (v *Verifier) scan(s Store, n uint64, maxAge time.Duration) (block, error) {
 	path := s.blockPath(n)
 	info, err := os.Stat(path)
 	if err != nil {
 		return block{}, err
 	}
 	c, ok := v.cache.Get(path)
-	if ok && os.SameFile(c.file, info) && c.file.Size() == info.Size() && c.file.ModTime().Equal(info.ModTime()) && time.Since(c.read) < cacheAge {
+	if ok && os.SameFile(c.file, info) && c.file.Size() == info.Size() && c.file.ModTime().Equal(info.ModTime()) && time.Since(c.read) < maxAge {
+		c.cached = true
 		return c.block, nil
 	}
 	b, err := s.scanBlock(n)
@@ -105,7 +118,7 @@ func (v *Verifier) scan(s Store, n uint64) (block, error) {
 	return b, err
 }
 
-// check reads the blocks up to the end of a range, but stops after limit blocks with messages of that range.
+// check reads the blocks up to the end of a range, but stops after it has read limit blocks with messages of that range.
 func (o Open) check(numbers []uint64, want Range, limit int, scan func(Store, uint64) (block, error)) (through uint64, err error) {
 	var runs []Range
 	for i, n := range numbers {
@@ -120,23 +133,34 @@ func (o Open) check(numbers []uint64, want Range, limit int, scan func(Store, ui
 			return 0, o.Store.holeDamage(b, b.holes[0])
 		}
 		if runs, through = append(runs, b.runs...), max(through, b.last()); through >= want.From {
-			if limit--; limit == 0 || through >= want.To {
+			if !b.cached {
+				limit--
+			}
+			if limit == 0 || through >= want.To {
 				want.To = min(want.To, through)
 				break
 			}
 		}
 	}
-	state := o.State.State()
+	state := o.fullState()
 	want.From, through = max(want.From, state.FirstSeq), max(through, want.To)
 	want.To = min(want.To, state.LastSeq)
 	for _, gap := range want.without(runs) {
 		from, _ := slices.BinarySearch(state.Deleted, gap.From)
 		to, _ := slices.BinarySearch(state.Deleted, gap.To+1)
-		if uint64(to-from) <= gap.To-gap.From {
+		if uint64(to-from) <= gap.To-gap.From && (!o.Quick || state.NumDeleted <= MaxListedDeletions) {
 			return 0, o.missing(gap)
 		}
 	}
 	return through, o.CheckLost(state)
+}
+
+// fullState lacks the deleted and the lost messages if there are too many for a quick check.
+func (o Open) fullState() (state server.StreamState) {
+	if o.State.FastState(&state); o.Quick && state.NumDeleted > MaxListedDeletions {
+		return state
+	}
+	return o.State.State()
 }
 
 // CheckLost reports the messages that NATS has dropped from its state, because it could not load their block.

@@ -82,10 +82,10 @@ func (s Store) salvageBlock(n uint64) (block, error) {
 	data, err := s.readBlock(n)
 	original, _ := os.ReadFile(blockfile.Path(s.path(originalsDir), n)) // usually missing
 	h := blockfile.BlockHash(s.Name(), n)
-	if cut := scanRecords(original, h).holes; err == nil && cut != nil && bytes.Equal(data, original[:cut[0].start]) {
+	if cut := scanRecords(original, h, blockfile.Span{}).holes; err == nil && cut != nil && bytes.Equal(data, original[:cut[0].start]) {
 		data = original // NATS has cut the block
 	}
-	b := scanRecords(data, h)
+	b := scanContent(data, h, blockfile.LoadLengthSums(s.blockPath(n)))
 	if err != nil || b.holes == nil {
 		return b, err
 	}

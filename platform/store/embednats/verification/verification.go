@@ -30,6 +30,10 @@ type Request struct {
 	Stream string `json:"stream"`
 	From   uint64 `json:"from"`
 	To     uint64 `json:"to"`
+	// Since excludes the messages that were stored earlier.
+	Since time.Time `json:"since,omitzero"`
+	// Quick lets the server rely on older results for a large range.
+	Quick bool `json:"quick,omitempty"`
 }
 
 // Response covers the requested range, or a first part of it.
