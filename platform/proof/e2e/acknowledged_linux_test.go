@@ -52,6 +52,8 @@ type acknowledgedRun struct {
 	client      *Client
 	http        *http.Client
 	js          jetstream.JetStream
+	queueLock   sync.Mutex
+	queue       *plainQueue
 
 	nextID  atomic.Int64
 	mu      sync.Mutex
@@ -76,6 +78,11 @@ var writeWays = []writeWay{
 	{"JetStream", func(r *acknowledgedRun, ctx context.Context, id int64) error {
 		_, err := r.js.Publish(ctx, fmt.Sprint("events.", id), idRecord(id))
 		return r.noteRecord(id, err)
+	}},
+	{"a JetStream consumer", func(r *acknowledgedRun, ctx context.Context, _ int64) error {
+		r.queueLock.Lock()
+		defer r.queueLock.Unlock()
+		return errors.Join(r.queue.publish(ctx, 1), r.consumeQueue(ctx))
 	}},
 	{"SQL", func(r *acknowledgedRun, ctx context.Context, id int64) error {
 		return r.noteRecord(id, r.weir(ctx, "sql", "-e", fmt.Sprintf(
@@ -136,7 +143,7 @@ func (r *acknowledgedRun) openOneServer(seed uint64) {
 	r.kill = func() { w.process.Kill() }
 	r.start()
 	r.Cleanup(func() { r.kill(); w.logOnFailure(r.T) })
-	w.setup.NATSClient = r.dial(setup.NATSURL())
+	w.setup.NATSClient, r.queue = r.dial(setup.NATSURL()), newPlainQueue(setup.NATSURL(), 1)
 }
 
 func (r *acknowledgedRun) openThreeServers() *Cluster {
@@ -158,7 +165,16 @@ func (r *acknowledgedRun) openThreeServers() *Cluster {
 	})
 	r.start()
 	r.dial(c.NATSURL, natsLogin(c.trust, c.Token)...)
+	r.queue = newPlainQueue(c.NATSURL, len(c.Controllers), natsLogin(c.trust, c.Token)...)
 	return c
+}
+
+func (r *acknowledgedRun) consumeQueue(ctx context.Context) error {
+	err := r.queue.consume(ctx)
+	if errors.Is(err, errWrong) {
+		r.Error(err)
+	}
+	return err
 }
 
 func (r *acknowledgedRun) dial(url string, login ...nats.Option) *nats.Conn {
@@ -177,7 +193,7 @@ func (r *acknowledgedRun) deploy() {
 	_, err = r.client.CreateTopic(ctx, "counts", 1, weirv1.Layout_LAYOUT_FRAMES)
 	r.must(errors.Join(err, r.client.PushModule(ctx, "functions", built.functions)))
 	_, err = r.client.Apply(ctx, acknowledgedPipeline)
-	r.must(err)
+	r.must(errors.Join(err, retryFor(ctx, patience, r.queue.create)))
 }
 
 // writeUntilCut writes concurrently. After some time, the next acknowledgement of the first way cuts the power.
@@ -206,6 +222,7 @@ func (r *acknowledgedRun) writeUntilCut(ways []writeWay, least time.Duration) {
 
 // verify checks the writes since the last call, or all records if readTo is 0.
 func (r *acknowledgedRun) verify(when string) {
+	r.must(retryFor(r.Context(), patience, r.consumeQueue))
 	var missing map[int64]bool
 	from := r.readTo
 	r.must(retryFor(r.Context(), patience, func(ctx context.Context) error {

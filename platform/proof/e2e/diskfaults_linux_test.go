@@ -125,6 +125,9 @@ func (w *faultWorld) damageFile(fault fileFault) {
 	blocksOnly := w.rng.IntN(2) == 0
 	w.file = w.selectFile(func(path string) bool { return !blocksOnly || filepath.Ext(path) == ".blk" })
 	w.Logf("%s: %s (killed: %v)", fault.name, w.file, killed)
+	if killed && filepath.Base(w.file) == "weir-copy" { // only that file has the last confirmations
+		clear(w.queue.confirmed)
+	}
 	content, err := os.ReadFile(w.file)
 	w.must(err)
 	w.must(fault.apply(w.rng, w.file, content))

@@ -23,7 +23,7 @@ var faultTopics = [][]string{
 	{"tiered", "--partitions", "1", "--local-age", "1s"},
 }
 
-// faultWorld has topics of distinct numbers, and a view of the sum of each.
+// faultWorld has topics of distinct numbers, a view of the sum of each, and the stream of a plain NATS client.
 type faultWorld struct {
 	*testing.T
 	rng     *rand.Rand
@@ -33,6 +33,7 @@ type faultWorld struct {
 	file    string // that has the fault
 	// restarts means that the victim can exit with the cause at any time, and is then started again.
 	restarts bool
+	queue    *plainQueue
 
 	last         int              // the highest number that was sent
 	acknowledged map[string][]int // by topic
@@ -45,12 +46,13 @@ func newFaultWorld(t *testing.T, rng *rand.Rand, servers int) *faultWorld {
 	if servers == 1 {
 		s, err := NewSetup(built.binary, dir)
 		w.must(err)
-		w.members = []*Member{{Name: "server", Binary: built.binary, Log: s.LogPath(), Args: []string{"server", "--data-dir", s.DataDir(), "--listen", s.Listen}}}
+		w.members = []*Member{{Name: "server", Binary: built.binary, Log: s.LogPath(), Args: []string{"server", "--data-dir", s.DataDir(), "--listen", s.Listen, "--nats-listen", s.NATSListen}}}
+		w.queue = newPlainQueue(s.NATSListen, servers)
 		w.env = []string{"WEIR_SERVER=" + s.URL()}
 	} else {
 		c, err := NewThreeServers(ClusterSetup{Binary: built.binary, Dir: dir, Slots: 4, BlobURL: "file://" + filepath.Join(dir, "bucket")})
 		w.must(err)
-		w.members = c.Controllers
+		w.members, w.queue = c.Controllers, newPlainQueue(c.NATSURL, servers, natsLogin(c.trust, c.Token)...)
 		w.env = []string{"WEIR_SERVER=" + strings.Join(c.URLs, ","), "WEIR_TOKEN=" + c.Token, "WEIR_TLS_CA=" + filepath.Join(dir, "files", "ca.pem")}
 	}
 	t.Cleanup(func() {
@@ -74,6 +76,7 @@ func newFaultWorld(t *testing.T, rng *rand.Rand, servers int) *faultWorld {
 	file := filepath.Join(dir, "sums.sql")
 	w.must(os.WriteFile(file, []byte(script), 0o600))
 	w.eventually("the pipeline", func() error { _, err := w.weir("", "pipeline", "apply", file); return err })
+	w.eventually("the plain stream", func() error { return w.queue.create(t.Context()) })
 	w.publish()
 	w.publish()
 	w.requireResults()
@@ -154,6 +157,7 @@ func (w *faultWorld) publishEach(records int) {
 	for _, topic := range faultTopics {
 		w.eventually("an acknowledgement", func() error { return w.tryPublish(topic, records, patience) })
 	}
+	w.eventually("a plain acknowledgement", func() error { return w.queue.publish(w.Context(), min(records, 20)) })
 }
 
 // check compares a topic with the acknowledged numbers, and a query and the view with the topic.
@@ -191,19 +195,27 @@ func (w *faultWorld) check(topic string) error {
 	return nil
 }
 
+func (w *faultWorld) checks() []func() error {
+	checks := []func() error{func() error { return w.queue.consume(w.Context()) }}
+	for _, topic := range faultTopics {
+		checks = append(checks, func() error { return w.check(topic[0]) })
+	}
+	return checks
+}
+
 func (w *faultWorld) requireResults() {
 	w.Helper()
-	for _, topic := range faultTopics {
-		w.eventually("the right results", func() error { return w.check(topic[0]) })
+	for _, check := range w.checks() {
+		w.eventually("the right results", check)
 	}
 }
 
 // stopsWithCause reports whether a reader or the pipeline fails. It requires the right results otherwise.
 func (w *faultWorld) stopsWithCause() (stopped bool) {
 	w.Helper()
-	for _, topic := range faultTopics {
+	for _, check := range w.checks() {
 		w.eventually("the right results or the cause", func() error {
-			err := w.check(topic[0])
+			err := check()
 			if err == nil || errors.Is(err, errWrong) {
 				return err
 			}
