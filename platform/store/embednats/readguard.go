@@ -46,11 +46,13 @@ type readGuard struct {
 // guardedReader is shared by all connections, so that a consumer's next delivery continues the check of the previous one.
 type guardedReader struct {
 	mu sync.Mutex
-	// passed is the highest sequence that the consumer has not skipped a message before, or 0. stored is that message's time.
+	// passed is the highest sequence that has reached a client, or 0 if that is unknown. stored is that message's time.
 	passed uint64
 	stored int64
-	// announcedAt is the time of the last delivery if that has announced more messages, and otherwise zero.
-	announcedAt time.Time
+	// These describe the last delivery: its time, its consumer sequence, and whether it has announced more messages.
+	deliveredAt time.Time
+	delivery    uint64
+	announced   bool
 	// The last verification covers from and through.
 	from, through uint64
 	verifiedAt    time.Time
@@ -62,11 +64,12 @@ type deliveries struct {
 	first, last    uint64 // the lowest and the highest sequence
 	oldest, newest int64  // their times
 	pending        uint64 // after the highest one
+	delivery       uint64 // the last consumer sequence
 	restarted      bool   // the consumer is new, or has been reset
 }
 
 func (d *deliveries) add(m ackSubject) {
-	d.restarted = d.restarted || m.consumerSequence == 1
+	d.delivery, d.restarted = m.consumerSequence, d.restarted || m.consumerSequence == 1
 	if d.first == 0 || m.sequence < d.first {
 		d.first, d.oldest = m.sequence, m.stored
 	}
@@ -93,8 +96,10 @@ func (g *readGuard) lock(id consumerID) *guardedReader {
 	return r
 }
 
+func (g *readGuard) isRecent(t time.Time) bool { return time.Since(t) < g.recentAge }
+
 func (g *readGuard) isVerified(r *guardedReader, from, to uint64) bool {
-	return from >= r.from && to <= r.through && time.Since(r.verifiedAt) < g.recentAge
+	return from >= r.from && to <= r.through && g.isRecent(r.verifiedAt)
 }
 
 // checkDeliveries returns nil if the messages are intact, and their consumer has skipped no damaged one.
@@ -108,7 +113,7 @@ func (g *readGuard) checkDeliveries(ctx context.Context, d *deliveries) error {
 	if from < d.first {
 		oldest = min(oldest, r.stored)
 	}
-	if r.passed == 0 || time.Since(time.Unix(0, oldest)) >= g.recentAge && !g.isVerified(r, from, d.last) {
+	if r.passed == 0 || !g.isRecent(time.Unix(0, oldest)) && !g.isVerified(r, from, d.last) {
 		end := time.Now().Add(checkTimeout)
 		err := g.verifyDeliveries(ctx, r, d, from)
 		for err != nil && !errors.Is(err, errDamaged) && time.Now().Before(end) && backoff.Sleep(ctx, checkRetry) {
@@ -119,10 +124,9 @@ func (g *readGuard) checkDeliveries(ctx context.Context, d *deliveries) error {
 		}
 	}
 	if d.last > r.passed {
-		if r.passed, r.stored, r.announcedAt = d.last, d.newest, (time.Time{}); d.pending > 0 {
-			r.announcedAt = time.Now()
-		}
+		r.passed, r.stored, r.announced = d.last, d.newest, d.pending > 0
 	}
+	r.deliveredAt, r.delivery = time.Now(), d.delivery
 	return nil
 }
 
@@ -141,12 +145,12 @@ func (g *readGuard) run(ctx context.Context) {
 func (g *readGuard) checkSilence(ctx context.Context, id consumerID, r *guardedReader) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if silence := time.Since(r.announcedAt); silence < silenceInterval || silence > maxSilence {
+	if silence := time.Since(r.deliveredAt); !r.announced || silence < silenceInterval || silence > maxSilence {
 		return
 	}
 	c, err := g.api.info(id)
 	if err == nil && (c == nil || c.NumPending == 0) {
-		if r.announcedAt = (time.Time{}); c != nil { // the server reports any damage
+		if r.announced = false; c != nil { // the server reports any damage
 			_ = g.verifyFor(ctx, r, c, verification.Request{Stream: id.stream, From: r.passed + 1, To: math.MaxUint64})
 		}
 	}
@@ -154,13 +158,20 @@ func (g *readGuard) checkSilence(ctx context.Context, id consumerID, r *guardedR
 
 func (g *readGuard) verifyDeliveries(ctx context.Context, r *guardedReader, d *deliveries, from uint64) error {
 	c, err := g.api.info(d.consumerID)
-	switch {
-	case c == nil:
+	if c == nil {
 		return err
-	case r.passed == 0:
-		return g.verifyFor(ctx, r, c, firstRange(c, d))
 	}
-	return g.verifyFor(ctx, r, c, verification.Request{Stream: d.stream, From: from, To: d.last})
+	if c.Config.AckPolicy != server.AckNone && c.AckFloor.Consumer > r.delivery && time.Since(r.deliveredAt) > maxSilence {
+		r.passed = 0 // other servers have passed the deliveries since then
+	}
+	q := verification.Request{Stream: d.stream, From: from, To: d.last}
+	if r.passed == 0 {
+		q = firstRange(c, d)
+	}
+	if g.isRecent(q.Since) || q.From == d.first && g.isRecent(time.Unix(0, d.oldest)) {
+		return nil
+	}
+	return g.verifyFor(ctx, r, c, q)
 }
 
 // verifyFor asks the server whose files a consumer reads, and rewinds the consumer if they are damaged.

@@ -44,8 +44,8 @@ type Open struct {
 	// Trimmed reports whether the oldest block has been removed since then. NATS also counts a block as lost that a purge removes
 	// during a read, so the messages before the first one are then ignored. It can be nil.
 	Trimmed func() bool
-	// Quick bounds the cost of frequent checks of large ranges. The results for unchanged blocks are kept longer, and a stream
-	// with more than MaxListedDeletions is checked only for corrupt records.
+	// Quick bounds the cost of frequent checks. The results for the blocks of a large range are kept longer, an append does not
+	// outdate them, and a stream with more than MaxListedDeletions is checked only for corrupt records.
 	Quick bool
 }
 
@@ -78,10 +78,14 @@ func (v *Verifier) Check(o Open, want Range) (through uint64, end bool, err erro
 	if want.From = max(want.From, before.FirstSeq, 1); want.From > want.To {
 		return want.To, want.To == before.LastSeq, o.CheckLost(o.fullState())
 	}
-	maxAge := cacheAge
-	if o.Quick {
-		share := float64(want.To-want.From) / float64(before.LastSeq-before.FirstSeq+1)
-		maxAge += time.Duration(share * float64(before.Bytes) / rereadBytesPerSecond * float64(time.Second))
+	share := float64(want.To-want.From) / float64(before.LastSeq-before.FirstSeq+1)
+	quickAge := cacheAge + time.Duration(share*float64(before.Bytes)/rereadBytesPerSecond*float64(time.Second))
+	applies := func(c cachedBlock, now fs.FileInfo) bool {
+		age, unchanged := time.Since(c.read), c.file.Size() == now.Size() && c.file.ModTime().Equal(now.ModTime())
+		if unchanged {
+			return age < cacheAge || o.Quick && age < quickAge
+		}
+		return o.Quick && age < cacheAge && now.Size() > c.file.Size() && c.last() >= want.To
 	}
 	numbers, err := o.Store.blocks()
 	if err != nil {
@@ -91,7 +95,7 @@ func (v *Verifier) Check(o Open, want Range) (through uint64, end bool, err erro
 		first, _ := blockfile.FirstSequence(o.Store.blockPath(numbers[i])) // with 0, the search can end too late
 		return first > want.From
 	})
-	through, err = o.check(numbers[max(later-1, 0):], want, maxBlocksPerCheck, func(s Store, n uint64) (block, error) { return v.scan(s, n, maxAge) })
+	through, err = o.check(numbers[max(later-1, 0):], want, maxBlocksPerCheck, func(s Store, n uint64) (block, error) { return v.scan(s, n, applies) })
 	if err != nil { // the search may have failed, or NATS has changed a file concurrently
 		if numbers, err = o.Store.blocks(); err == nil {
 			through, err = o.check(numbers, want, math.MaxInt, Store.scanBlock)
@@ -100,14 +104,14 @@ func (v *Verifier) Check(o Open, want Range) (through uint64, end bool, err erro
 	return through, through >= before.LastSeq, err
 }
 
-func (v *Verifier) scan(s Store, n uint64, maxAge time.Duration) (block, error) {
+func (v *Verifier) scan(s Store, n uint64, applies func(cachedBlock, fs.FileInfo) bool) (block, error) {
 	path := s.blockPath(n)
 	info, err := os.Stat(path)
 	if err != nil {
 		return block{}, err
 	}
 	c, ok := v.cache.Get(path)
-	if ok && os.SameFile(c.file, info) && c.file.Size() == info.Size() && c.file.ModTime().Equal(info.ModTime()) && time.Since(c.read) < maxAge {
+	if ok && os.SameFile(c.file, info) && applies(c, info) {
 		c.cached = true
 		return c.block, nil
 	}
