@@ -1,6 +1,8 @@
 package sqlfile
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 )
@@ -15,5 +17,8 @@ func (t *table) requestDefaults(spec connector.Spec, options map[string]any) {
 	}
 	if options["empty_as_string"] != nil && t.with["empty_as_string"] == "" {
 		request(formatoptions.ExactStrings)
+	}
+	if t.definition != nil && slices.ContainsFunc(t.definition.Columns, isSampled) {
+		request(formatoptions.ExactDecimalsField.Name)
 	}
 }

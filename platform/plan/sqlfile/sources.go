@@ -31,7 +31,7 @@ func (t *table) source(read *source, once bool) (pipelinespec.Source, error) {
 		s.Topic = text(t.options["topic"])
 		s.Format = text(t.options["format"])
 		if t.definition == nil { // a field with values of several types is inferred as a string
-			s.Options = raw(map[string]any{"json_as_string": true, formatoptions.ExactNumbers: read.exact})
+			s.Options = raw(map[string]any{"json_as_string": true, formatoptions.ExactNumbers: read.exact, formatoptions.ExactDecimalsField.Name: true})
 			s.Key = text(strings.Join(t.Key, ";"))
 		}
 	} else {

@@ -35,7 +35,6 @@ func forValues(tables string, values func(model.Type, model.Value) bool, reason 
 // knownFaults are values that Weir changes although it should not. Delete an entry with its fix.
 var knownFaults = exceptions{
 	forValues(`^(write .*(json|elasticsearch)|key .*elasticsearch)`, isNotFinite, "JSON output has null for NaN and the infinities"),
-	forValues(`^write (postgres|mysql|sqlite|redis) `, containsNotFinite, "nested values are stored as JSON, which has null for NaN and the infinities"),
 	forValues(`^(read|write) (file/)?[^/]*(/inferred)? BIGINT>DOUBLE`, isLargeInteger, "integers above 2^53 are rounded to fit a DOUBLE"),
 	forValues(`^write (postgres|mysql)(/inferred)? (DECIMAL\(12, 4\)|DOUBLE)>`, hasFraction, "a destination with fewer decimal places receives rounded values"),
 	forValues(`^native (b\d+ /\* )?numeric($|\[| )`, exceedsScale, "a numeric without a precision is rounded to 18 places"),
@@ -117,10 +116,6 @@ func isNotFinite(_ model.Type, v model.Value) bool {
 func isNaN(_ model.Type, v model.Value) bool {
 	f, ok := v.(float64)
 	return ok && math.IsNaN(f)
-}
-
-func containsNotFinite(t model.Type, v model.Value) bool {
-	return sample.IsNested(t) && sample.AnyValue(t, v, isNotFinite)
 }
 
 func isRoundedInJSON(t model.Type, _ model.Value) bool {

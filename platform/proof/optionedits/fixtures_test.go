@@ -69,6 +69,7 @@ func sourceFixtures() []*fixture {
 				edit{option: "topic", to: "$CASE" + other},
 				edit{option: "start", to: "2"},
 				edit{option: "exact_numbers", to: "false"},
+				edit{option: "exact_decimals", to: "true"},
 				edit{option: "start", to: "earliest"},
 				edit{option: "bounded", to: "false", from: with{"bounded": "true"}},
 				edit{option: "on_data_lost", to: "skip"},

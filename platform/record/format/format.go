@@ -206,6 +206,8 @@ type Options struct {
 	CheckNames bool `json:",omitempty"`
 	// ExactNumbers makes the JSON, Avro and Parquet decoders reject an integer that a floating-point column would round.
 	ExactNumbers bool `json:",omitempty"`
+	// ExactDecimals makes the JSON decoder reject a number whose fraction a DOUBLE or DECIMAL column would round.
+	ExactDecimals bool `json:",omitempty"`
 	// StrictPresence makes a Protobuf encoder reject a row if its message cannot express which values are NULL.
 	StrictPresence bool `json:",omitempty"`
 	// WellKnownTypes makes inference map Protobuf messages such as Duration to SQL types instead of rows.

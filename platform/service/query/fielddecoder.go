@@ -21,7 +21,7 @@ func newFieldDecoder(columns *schema.Schema, names []string) (*fieldDecoder, err
 	if err != nil {
 		return nil, err
 	}
-	decoder, err := json.NewDecoder(read, format.Options{AnyText: true, ExactNumbers: true})
+	decoder, err := json.NewDecoder(read, format.Options{AnyText: true, ExactNumbers: true, ExactDecimals: true})
 	return &fieldDecoder{decoder: decoder, row: batch.NewBuilder(read)}, err
 }
 

@@ -30,10 +30,13 @@ INSERT INTO counts SELECT city, COUNT(*) FROM sales GROUP BY city HAVING COUNT(*
 CREATE MATERIALIZED VIEW totals AS SELECT SUM(amount) AS amount, CAST(MAX(sold) AS STRING) AS sold FROM sales`, "applied pipeline")
 	u.awaitCSV("SELECT * FROM counts", "Oslo")
 	publish(`{"city":"Oslo","amount":9007199254740993}
+{"city":"Oslo","amount":12345678901234567.89}
 {"city":"Oslo","amount":1}
 {"city":"Rome","amount":2,"sold":"2024-01-01T10:00:00.000001Z"}`)
 	u.awaitCSV("SELECT * FROM totals", "3.5,2024-01-01 10:00:00.000001")
 	u.awaitCSV("SELECT COUNT(*), SUM(n), MIN(city) FROM counts", "\n1,1,Rome")
+
+	u.awaitCSV("SELECT amount FROM sales WHERE amount > 1e16", "12345678901234567.89")
 
 	const reader = "CREATE MATERIALIZED VIEW cities AS SELECT COUNT(*) AS n, MAX(city) AS city FROM counts"
 	apply("reader", reader, "pipeline writer writes upserts")

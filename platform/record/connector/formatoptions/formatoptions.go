@@ -37,6 +37,10 @@ var NonFiniteField = connector.Field{Name: NonFinite, Type: connector.Flag, Role
 var ExactNumbersField = connector.Field{Name: ExactNumbers, Type: connector.Flag, Role: connector.RoleEncoding, Kinds: Floats, Safeguard: true,
 	Doc: "In JSON, Avro and Parquet, an integer that a FLOAT or DOUBLE column would round becomes a dead letter."}
 
+// ExactDecimalsField is the option of the sources that infer columns from JSON records. SQL requests it for those columns.
+var ExactDecimalsField = connector.Field{Name: "exact_decimals", Type: connector.Flag, Role: connector.RoleEncoding, Kinds: []schema.Kind{schema.Float64, schema.Decimal},
+	Doc: "In JSON, a number whose fraction a DOUBLE or DECIMAL column would round becomes a dead letter. In SQL, this is enabled automatically if the columns are inferred."}
+
 // TextFormats are the formats without a schema.
 var TextFormats = []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated values"}, {Name: "raw", Doc: "unmodified bytes"}}
 
@@ -114,7 +118,7 @@ func Of(v connector.Values) format.Options {
 		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal_separator"), Dates: v.Text("date_order"), Spreadsheet: v.Flag("spreadsheet"),
 		EmptyText: v.Flag("empty_as_string"), FieldTypes: v.Text("field_types"), ExactNumbers: v.Flag(ExactNumbers), SkipTruncate: v.Text("on_truncate") == "skip",
 		StrictPresence: v.Flag(StrictPresenceField.Name), FlexibleDates: v.Flag(FlexibleDates), DecimalComma: v.Flag(DecimalComma), NonFinite: v.Flag(NonFinite),
-		CheckNames: v.Flag(checkNames),
+		CheckNames: v.Flag(checkNames), ExactDecimals: v.Flag(ExactDecimalsField.Name),
 	}
 }
 

@@ -76,7 +76,7 @@ var sourceSpec = connector.Spec{
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
 		{Name: "discovery_interval", Also: []string{"scan.topic-partition-discovery.interval"}, Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How often to check for new partitions and topics. Set it to 0s to disable discovery."},
 		formatoptions.UpsertKey, formatoptions.UnorderedKeys,
-		formatoptions.EmptyAsRow, formatoptions.ExactNumbersField, wellKnownTypesField, keyColumnsField, keySubjectField,
+		formatoptions.EmptyAsRow, formatoptions.ExactNumbersField, formatoptions.ExactDecimalsField, wellKnownTypesField, keyColumnsField, keySubjectField,
 		{Name: "subject", Also: subjectField.Also, Type: connector.Text, Role: connector.RoleTuning, Public: true, Doc: "The subject in the schema registry. If the table declares no columns, they are inferred from the latest schema of this subject. Defaults to TOPIC-value."},
 	}, keyFields, registryFields, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata}),
 }

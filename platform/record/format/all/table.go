@@ -115,7 +115,7 @@ func Lines(f *os.File) (io.Reader, error) {
 		if err != nil {
 			return nil, err
 		}
-		return &lines{rows: rows, builder: batch.NewBuilder(columns), encoder: json.NewEncoder(columns)}, nil
+		return &lines{rows: rows, builder: batch.NewBuilder(columns), encoder: json.NewEncoder(columns).KeepNonFinite()}, nil
 	}
 	return nil, nil
 }

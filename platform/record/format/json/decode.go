@@ -25,6 +25,8 @@ type Decoder struct {
 	dates   scalar.Dates
 	numbers scalar.Numbers // for numbers in strings
 
+	exactDecimals bool // see format.Options.ExactDecimals
+
 	padded   []byte // see pad
 	matching bool   // padded contains src
 
@@ -51,7 +53,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 		return nil, err
 	}
 	d := &Decoder{root: newObject(s.Fields, ""), anyText: o.AnyText, lenient: o.Lenient, exact: o.ExactNumbers, warn: o.Warn, checkNames: o.CheckNames}
-	d.dates.Order, d.numbers.Separator = o.Dates, o.Decimal
+	d.dates.Order, d.numbers.Separator, d.exactDecimals = o.Dates, o.Decimal, o.ExactDecimals
 	if o.NullGiven {
 		d.null = AppendString(nil, []byte(o.Null))
 	}

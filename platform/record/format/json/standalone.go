@@ -36,8 +36,12 @@ func (v *ValueDecoder) Append(to *frame.ColumnBuilder, text []byte) error {
 // ValueEncoder encodes standalone JSON values.
 type ValueEncoder struct{ written written }
 
-// NewValueEncoder returns an encoder for values of a type.
-func NewValueEncoder(t *schema.Type) *ValueEncoder { return &ValueEncoder{prepareType(t)} }
+// NewValueEncoder returns an encoder for values of a type. It writes NaN and the infinities as strings, which a ValueDecoder reads.
+func NewValueEncoder(t *schema.Type) *ValueEncoder {
+	types := []written{prepareType(t)}
+	eachType(types, func(w *written) { w.nonFinite = true })
+	return &ValueEncoder{types[0]}
+}
 
 // Append writes the value of a row.
 func (v *ValueEncoder) Append(dst []byte, c *frame.Column, row int) []byte {

@@ -258,7 +258,7 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 		if err != nil {
 			return d.refuse(n, at, fmt.Sprintf("%s is out of range for %s", clip(t), format.TypeName(n.typ)))
 		}
-		if d.exact && roundsInteger(t, f, size) {
+		if d.exact && roundsInteger(t, f, size) || d.exactDecimals && size == 64 && roundsFraction(t, f) {
 			return d.refuse(n, at, fmt.Sprintf("%s would be rounded in a column of type %s; declare the column as DECIMAL or STRING", clip(t), format.TypeName(n.typ)))
 		}
 		sqlvalue.AppendFloat(n.col, f)
@@ -287,7 +287,11 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 }
 
 func (d *Decoder) decimal(n *node, at int, t []byte) error {
-	v, p := sqlvalue.RoundDecimal(t, n.typ.Precision, n.typ.Scale)
+	parse := sqlvalue.RoundDecimal
+	if d.exactDecimals {
+		parse = sqlvalue.ParseDecimal
+	}
+	v, p := parse(t, n.typ.Precision, n.typ.Scale)
 	if p != "" {
 		return d.refuse(n, at, fmt.Sprintf("%s %s (the column type is %s)%s", clip(t), p, format.TypeName(n.typ), d.numbers.Hint(t)))
 	}

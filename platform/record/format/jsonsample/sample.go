@@ -21,6 +21,7 @@ type Sample struct {
 	names   []string // in order of appearance
 	kinds   map[string]sqltype.Kind
 	micros  map[string]bool // the columns with a timestamp that is more precise than a millisecond
+	numbers map[string]numbers
 }
 
 // Column is an inferred column.
@@ -45,7 +46,7 @@ func (s *Sample) Add(value []byte) {
 		return
 	}
 	if s.kinds == nil {
-		s.kinds, s.micros = map[string]sqltype.Kind{}, map[string]bool{}
+		s.kinds, s.micros, s.numbers = map[string]sqltype.Kind{}, map[string]bool{}, map[string]numbers{}
 	}
 	for d.More() {
 		name, err := d.Token()
@@ -69,6 +70,9 @@ func (s *Sample) widen(name string, raw json.RawMessage) {
 	kind := kindOf(raw)
 	if at := (time.Time{}); kind == sqltype.TimestampLTZ && at.UnmarshalJSON(raw) == nil && !at.Equal(at.Truncate(time.Millisecond)) {
 		s.micros[name] = true
+	}
+	if kind == sqltype.BigInt || kind == sqltype.Double {
+		s.numbers[name] = s.numbers[name].with(raw)
 	}
 	switch {
 	case !seen || known == sqltype.Null:
@@ -122,6 +126,8 @@ func (s *Sample) Columns() ([]Column, error) {
 			if t.Precision = 3; s.micros[name] {
 				t.Precision = 6
 			}
+		case sqltype.BigInt, sqltype.Double:
+			t = s.numbers[name].exactType().Null()
 		default:
 		}
 		columns[i] = Column{Name: name, Type: t}

@@ -1,6 +1,9 @@
 package jsonsample
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestInferredTimestampsHaveThePrecisionOfTheSample(t *testing.T) {
 	var s Sample
@@ -9,5 +12,28 @@ func TestInferredTimestampsHaveThePrecisionOfTheSample(t *testing.T) {
 	fields, err := s.Columns()
 	if err != nil || len(fields) != 2 || fields[0].Type.Precision != 3 || fields[1].Type.Precision != 6 {
 		t.Errorf("got %v and %v, want the precisions 3 and 6", fields, err)
+	}
+}
+
+func TestInferredTypesPreserveTheNumbersOfTheSample(t *testing.T) {
+	for values, want := range map[string]string{
+		"1 9007199254740993": "BIGINT",
+		"1 0.1 0.30000000000000004 0.10000000000000001 1e300 0.0": "DOUBLE",
+		"1.000000000000000056e-01 2.50000000000000000000 5e-324":  "DOUBLE",
+		"12345678901234567.89 1":                                  "DECIMAL(38, 2)",
+		"0.5 9007199254740993":                                    "DECIMAL(38, 1)",
+		"18446744073709551615":                                    "DECIMAL(38, 0)",
+		"-1.234567890123456789E-2 1e3":                            "DECIMAL(38, 20)",
+		"12345678901234567.89 1e300":                              "STRING",
+		"1e-400":                                                  "STRING",
+		"1e99999999999":                                           "STRING",
+	} {
+		var s Sample
+		for value := range strings.FieldsSeq(values) {
+			s.Add([]byte(`{"n":` + value + "}"))
+		}
+		if columns, err := s.Columns(); err != nil || columns[0].Type.Plain() != want {
+			t.Errorf("%s: got %v and %v, want %s", values, columns, err, want)
+		}
 	}
 }
