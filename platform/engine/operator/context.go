@@ -95,6 +95,8 @@ type Context struct {
 	Tracer *trace.Tracer
 	// Watermarks shares the progress of sources among tasks. If it is nil, each task is on its own.
 	Watermarks *WatermarkTracker
+	// Scope holds the resources that the sources of the region share. It can be nil.
+	Scope *connector.Scope
 	// Checkpoints requests checkpoints and pauses the sources. It can be nil.
 	Checkpoints *CheckpointControl
 	// OutputStore is where exactly-once sinks spill. If it is nil, they cannot.

@@ -205,6 +205,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		Tracer:  n.chain.tracer,
 
 		Watermarks:  t.services.Watermarks,
+		Scope:       t.services.Scope,
 		Checkpoints: t.services.Checkpoints,
 		OutputStore: t.services.OutputStore, RetainedOutput: t.services.RetainedOutput, Revision: t.services.Revision,
 		Memory:    n.memory,

@@ -109,8 +109,9 @@ type Services struct {
 	// Tracer follows single records; nil: nobody does. Spans are the kinds of operators that are told of.
 	Tracer *trace.Tracer
 	Spans  map[string]trace.Kind
-	// Watermarks is passed to operators; see operator.Context.
+	// Watermarks and Scope are passed to operators; see operator.Context.
 	Watermarks *operator.WatermarkTracker
+	Scope      *connector.Scope
 	// The next four fields are passed to operators as well.
 	Checkpoints    *operator.CheckpointControl
 	OutputStore    operator.OutputStore

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -27,6 +28,7 @@ type region struct {
 	// unexchange ends what other workers send to tasks here; nil without an exchange.
 	unexchange func()
 	watermarks *operator.WatermarkTracker
+	scope      connector.Scope
 
 	// The job's lock guards what follows.
 	opened     int // tasks and links
@@ -74,6 +76,7 @@ func (r *region) run() {
 func (r *region) stop() {
 	r.cancel()
 	r.running.Wait()
+	r.scope.Close()
 	if r.job.options.Ended != nil {
 		r.job.options.Ended(r.job.pipeline, r.tasks)
 	}

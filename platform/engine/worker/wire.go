@@ -280,6 +280,7 @@ func (r *region) services() runtime.Services {
 		Tracer:      r.job.options.Tracer,
 		Spans:       r.job.options.Spans,
 		Watermarks:  r.watermarks,
+		Scope:       &r.scope,
 		Checkpoints: r.job.control,
 		OutputStore: r.outputStore(), RetainedOutput: r.retainedOutput(), Revision: r.start.Revision,
 		Memory:      r.job.memory,

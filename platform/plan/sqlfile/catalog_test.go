@@ -164,20 +164,3 @@ func TestNoSchemaIsDerivedForAReadOnlyRegistry(t *testing.T) {
 		}
 	}
 }
-
-func TestABatchQueryOfSeveralTablesWarnsOfSeparateSnapshots(t *testing.T) {
-	const batch, join = "SET 'execution.runtime-mode' = 'batch';", "SELECT o.id FROM shop.orders o JOIN shop.customers c ON o.customer = c.id"
-	for sql, want := range map[string]bool{
-		batch + join: true, join: false,
-		batch + "SELECT id FROM shop.orders UNION ALL SELECT id FROM shop.customers": true,
-		batch + "SELECT id FROM shop.orders":                                         false,
-	} {
-		script, problems := compileInferred(t, shopCatalog+sql)
-		if len(problems) > 0 {
-			t.Fatal(problems)
-		}
-		if strings.Contains(fmt.Sprint(script.Notes), "separate snapshots") != want {
-			t.Errorf("%s: got the notes %q", sql, script.Notes)
-		}
-	}
-}

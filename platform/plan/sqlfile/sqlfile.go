@@ -367,7 +367,6 @@ func (r *reader) finish() {
 			r.warnAboutJoins(plan, o.at)
 			r.checkExactness(plan, o.at, !flattens)
 		})
-		r.warnAboutSeparateSnapshots(o.rows, o.at)
 		l.tables(o.rows)
 		l.orderedFilters = append(l.orderedFilters, query.OrderedTemporalFilters(o.rows, o.view == "")...)
 		l.awaitedFilters = append(l.awaitedFilters, query.AwaitedTemporalFilters(o.rows)...)

@@ -9,8 +9,8 @@ type Caller struct {
 	Once                   bool // failures are reported immediately instead of being retried
 	// AdHoc is set when an ad hoc query opens a source, which must not take records away from pipelines.
 	AdHoc bool
-	// Query accompanies AdHoc. It can be nil.
-	Query *QueryScope
+	// Scope is set when a job opens a source.
+	Scope *Scope
 	// Restored is set for a sink of a job that continues from a checkpoint. If its destination is unavailable, it can
 	// postpone connecting until it publishes.
 	Restored bool

@@ -74,8 +74,6 @@ type SinkCapabilities struct {
 type Catalog struct {
 	Types []string // the values of the 'type' option that select the connector
 	CDC   string   // the name of the connector that captures the changes of the same tables
-	// SharesSnapshots is set if the scans of an ad hoc query read one snapshot per database.
-	SharesSnapshots bool
 	// MirrorTypes is the default of the 'types' option of a mirror to a catalog that is MirrorOnly.
 	MirrorTypes string
 }

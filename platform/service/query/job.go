@@ -90,8 +90,6 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 		}
 	}
 	end := &ending{ended: make(chan struct{}), cancel: cancel}
-	scope := new(connector.QueryScope)
-	defer scope.Close()
 	w := worker.New(worker.Options{
 		ID: job.UID, Log: s.options.Log, Blobs: memblob.New(memblob.Options{}), Clock: s.options.Clock, Reporter: end, NewState: s.options.NewState,
 		SpillDir: s.options.SpillDir, OpenAccount: func(string) *memory.Account { return account },
@@ -100,7 +98,7 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 			case sink.Kind:
 				return &answer{answers: out}, nil
 			case source.Kind:
-				return source.New(adHoc(sources, scope)), nil
+				return source.New(adHoc(sources)), nil
 			}
 			return s.options.NewOperator(kind)
 		},
@@ -114,24 +112,18 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 		defer close(stopped)
 		w.Close()
 	})
-	err := relay(ctx, job, w.Job(job.UID), out, end.ended, func(m *weirv1.RunQueryResponse) error {
-		m.Notes = append(m.Notes, scope.TakeWarnings()...)
-		return send(m)
-	})
-	if notes := scope.TakeWarnings(); err == nil && notes != nil {
-		err = send(&weirv1.RunQueryResponse{Notes: notes})
-	}
+	err := relay(ctx, job, w.Job(job.UID), out, end.ended, send)
 	cancel(nil)
 	<-stopped
 	return classify(err)
 }
 
 // adHoc makes connectors open their sources for an ad hoc query.
-func adHoc(deps source.Deps, scope *connector.QueryScope) source.Deps {
+func adHoc(deps source.Deps) source.Deps {
 	open := deps.Open
 	deps.Open = func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error) {
 		caller := connector.CallerOf(ctx)
-		caller.AdHoc, caller.Query = true, scope
+		caller.AdHoc = true
 		return open(connector.For(ctx, caller), kind, options, rows)
 	}
 	return deps

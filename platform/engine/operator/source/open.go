@@ -53,7 +53,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.config.DeadLetters {
 		o.dead = deadletter.NewWriter(ctx.Identity, DeadLetters, ctx.Output)
 	}
-	who := connector.Caller{PipelineUID: ctx.PipelineUID, Follows: ctx.Tracer != nil}
+	who := connector.Caller{PipelineUID: ctx.PipelineUID, Follows: ctx.Tracer != nil, Scope: ctx.Scope}
 	background, stop := ctx.Life(connector.WithRetryListener(connector.For(context.Background(), who), ctx.Meter.Hear))
 	o.life, o.stop, o.readAhead = background, stop, readahead.New(ctx.Memory)
 	defer func() { err = operator.UnlessCanceled(background, err) }()

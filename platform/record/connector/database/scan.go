@@ -16,8 +16,8 @@ const MaxSplits = 64
 
 // SplitsField is the option for the number of splits.
 var SplitsField = connector.Field{Name: "splits", Also: []string{"scan.partition.num"}, Type: connector.Number, Role: connector.RoleProgress, Default: "1",
-	Doc: "The number of splits that tasks can read in parallel. Each split uses its own connection. Except in an ad hoc query of PostgreSQL, it also has its own snapshot, so a row that is updated during the scan " +
-		"may be read twice or missed. A single split reads one consistent snapshot."}
+	Doc: "The number of splits that tasks can read in parallel. By default, all tables of a query are read from one snapshot. Except in an ad hoc query of PostgreSQL, " +
+		"several splits can have separate snapshots, so a row that is updated during the scan may be read twice or missed."}
 
 // Ordered is a connection that reads a table in key order. Its errors have passed through Explain.
 type Ordered interface {
@@ -31,6 +31,12 @@ type Ordered interface {
 	Interrupt(ctx context.Context) (stop func() bool)
 	// Close closes the connection.
 	Close()
+}
+
+// PagedOrdered is an Ordered whose Next also returns io.EOF at the end of a page.
+type PagedOrdered interface {
+	// Fill reads the next page, unless the current one has rows left or is the last.
+	Fill(ctx context.Context) error
 }
 
 // Scan reads a table once, in key order.
@@ -152,6 +158,11 @@ func (r *scanReader) Next(ctx context.Context) (connector.Fetch, error) {
 }
 
 func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
+	if paged, ok := r.link.(PagedOrdered); ok {
+		if err := paged.Fill(ctx); err != nil {
+			return err
+		}
+	}
 	defer r.link.Interrupt(ctx)()
 	read, limit := r.at.Read, fetchsize.From(ctx)
 	for !r.rows.Full(fetch) && !limit.Reached(r.rows.Len()) {

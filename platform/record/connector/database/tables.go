@@ -3,6 +3,7 @@ package database
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -43,8 +44,8 @@ func (t Tables[S, W]) SourceKind() *connector.SourceKind {
 				return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 			}
 			source := t.Scan(of, env)
-			if s, ok := source.(SnapshotSharer); ok && connector.CallerOf(ctx).Query != nil {
-				s.ShareSnapshot(connector.CallerOf(ctx).Query)
+			if s, ok := source.(SnapshotSharer); ok && connector.CallerOf(ctx).Scope != nil {
+				s.ShareSnapshot(connector.CallerOf(ctx))
 			}
 			return source, nil
 		},
@@ -53,9 +54,13 @@ func (t Tables[S, W]) SourceKind() *connector.SourceKind {
 
 // SnapshotSharer is a scan that can read the same snapshot as the other scans of a query.
 type SnapshotSharer interface {
-	// ShareSnapshot is called before any split is opened.
-	ShareSnapshot(*connector.QueryScope)
+	// ShareSnapshot is called before any split is opened. The caller has a Scope.
+	ShareSnapshot(connector.Caller)
 }
+
+// SnapshotLinger is how long a shared snapshot outlasts its scans, for the scans that have yet to start. It is short,
+// because those may be waiting for its connection in a pooler, and because it blocks DDL.
+const SnapshotLinger = 10 * time.Second
 
 // LookupKind returns the lookup.
 func (t Tables[S, W]) LookupKind() *connector.LookupKind {

@@ -26,13 +26,20 @@ type ScanConfig struct {
 	ExactFloats bool
 	// failOnOverflow is set for the snapshot of a source with database.FailOnOverflowField.
 	failOnOverflow bool
-	upsertKey      []string // of a CDC source
+	upsertKey      []string        // of a CDC source
+	shared         *sharedSnapshot // nil if each reader has its own
+	adHoc          bool            // see connector.Caller
 }
 
 // NewScan returns a source that connects when a split is opened.
 func NewScan(cfg ScanConfig) *database.Scan {
 	return &database.Scan{Table: "table " + string(cfg.Table), Log: cfg.Server.Log, Count: cfg.Splits, Time: batch.NoTime,
-		Link: func() database.Ordered { return &ordered{cfg: &cfg} }}
+		Link: func() database.Ordered {
+			if cfg.shared != nil {
+				return &sharedScan{ordered: ordered{cfg: &cfg}}
+			}
+			return &ordered{cfg: &cfg}
+		}}
 }
 
 // ordered is a connection that reads a table in key order.
@@ -46,24 +53,27 @@ type ordered struct {
 	ranges []string // conditions that the query applies anyway
 }
 
-// Open connects and reads the table's current definition.
+const beginSnapshot = "START TRANSACTION WITH CONSISTENT SNAPSHOT"
+
+// Open connects, reads the table's current definition and starts a snapshot.
 func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) {
-	server := &o.cfg.Server
-	c, err := server.connect(ctx)
+	t, rows, err := o.describe(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
-	o.conn = c
-	t, err := server.describe(ctx, c, o.cfg.Table)
-	if err != nil {
-		return nil, 0, err
+	_, err = o.conn.run(ctx, beginSnapshot)
+	return rows, t.rows, o.cfg.Server.explain(err)
+}
+
+// describe connects, and plans the query for the table's current definition.
+func (o *ordered) describe(ctx context.Context) (t *table, rows *database.RowReader, err error) {
+	if o.conn, err = o.cfg.Server.connect(ctx); err != nil {
+		return nil, nil, err
 	}
-	rows, err := o.plan(t, o.cfg.upsertKey)
-	if err != nil {
-		return nil, 0, err
+	if t, err = o.cfg.Server.describe(ctx, o.conn, o.cfg.Table); err == nil {
+		rows, err = o.plan(t, o.cfg.upsertKey)
 	}
-	_, err = c.run(ctx, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
-	return rows, t.rows, server.explain(err)
+	return t, rows, err
 }
 
 // plan prepares the query, and returns a reader for its rows.
@@ -90,14 +100,25 @@ func (o *ordered) plan(t *table, key []string) (*database.RowReader, error) {
 }
 
 // Ask queries the rows of a split after a key.
-func (o *ordered) Ask(ctx context.Context, after []string, split, splits int) (err error) {
+func (o *ordered) Ask(ctx context.Context, after []string, split, splits int) error {
+	sql, err := o.query(after, split, splits)
+	if err != nil {
+		return err
+	}
+	// The result is read with the contexts of later calls.
+	o.answer, err = o.conn.ask(context.WithoutCancel(ctx), sql)
+	return o.cfg.Server.explain(err)
+}
+
+// query returns the statement of Ask.
+func (o *ordered) query(after []string, split, splits int) (string, error) {
 	where := slices.Clone(o.ranges)
 	if splits > 1 {
 		where = append(where, o.share(split, splits))
 	}
 	if after != nil {
 		if len(after) != len(o.key) {
-			return database.Permanent(nil, "the stored scan position %q does not match the key columns of table %s", after, o.cfg.Table)
+			return "", database.Permanent(nil, "the stored scan position %q does not match the key columns of table %s", after, o.cfg.Table)
 		}
 		where = append(where, o.behind(after))
 	}
@@ -105,9 +126,7 @@ func (o *ordered) Ask(ctx context.Context, after []string, split, splits int) (e
 	if len(where) > 0 {
 		sql += " WHERE " + strings.Join(where, " AND ")
 	}
-	// The result is read with the contexts of later calls.
-	o.answer, err = o.conn.ask(context.WithoutCancel(ctx), sql+" ORDER BY "+o.places())
-	return o.cfg.Server.explain(err)
+	return sql + " ORDER BY " + o.places(), nil
 }
 
 // places returns the key's expressions, separated by commas.

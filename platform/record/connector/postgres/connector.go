@@ -35,7 +35,7 @@ SELECT c.name, k.page FROM clicks AS k LEFT JOIN customers FOR SYSTEM_TIME AS OF
 	Sink:   tables.SinkKind(),
 	Lookup: tables.LookupKind(),
 
-	Catalog:     &connector.Catalog{SharesSnapshots: true, Types: []string{"postgres", "postgresql"}, CDC: CDC.Name},
+	Catalog:     &connector.Catalog{Types: []string{"postgres", "postgresql"}, CDC: CDC.Name},
 	InstantType: instantType,
 }
 

@@ -42,6 +42,7 @@ const stripePages = 1024
 type Scan struct {
 	cfg    ScanConfig
 	shared *sharedSnapshot // nil if each reader has its own
+	adHoc  bool            // see connector.Caller
 }
 
 // NewScan returns a source that connects when a split is opened.
@@ -66,7 +67,7 @@ type scanned struct {
 
 // Open starts reading a split.
 func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
-	r := &scanReader{Scan: s}
+	r := &scanReader{Scan: s, resumed: after != nil}
 	var of int64
 	if _, err := fmt.Sscanf(split.ID, "%d/%d", &r.split, &of); err != nil || r.split < 0 || r.split >= of || of != int64(s.cfg.Splits) {
 		return nil, fmt.Errorf("%w: split %q is not one of the source's %d splits", connector.ErrPermanent, split.ID, s.cfg.Splits)
@@ -99,6 +100,7 @@ type scanReader struct {
 	// order and after are the results of keyTuple, if the rows are read in key order.
 	order, after string
 	failing      time.Time
+	resumed      bool // after a restart or a lost connection
 }
 
 // open connects and reads the table's current definition.
@@ -108,7 +110,8 @@ func (r *scanReader) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err = r.shared.begin(ctx, c); err == nil {
+	err = r.shared.begin(ctx, c, r.adHoc || !r.resumed)
+	if r.resumed = true; err == nil {
 		r.table, err = server.describe(ctx, c, r.cfg.Table)
 	}
 	if err == nil {

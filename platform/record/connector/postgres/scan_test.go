@@ -79,26 +79,32 @@ func TestAViewWithoutAKeyIsRejected(t *testing.T) {
 
 func TestTheScansOfAQueryShareASnapshot(t *testing.T) {
 	s := postgrestest.Shared(t)
-	name, scope := s.Table(t, "n bigint, s text"), new(connector.QueryScope)
+	name, scope := s.Table(t, "n bigint, s text"), new(connector.Scope)
 	s.Exec(t, "INSERT INTO "+name+" VALUES (0, 'a')")
-	read := func(want int, warns bool) *databasetest.Follower {
+	scan := func(adHoc bool) *Scan {
 		scan := NewScan(ScanConfig{Server: server(t), Table: Name(name), Schema: databasetest.Schema, Splits: 1})
-		scan.ShareSnapshot(scope)
-		f := databasetest.Follow(t, scan, nil)
+		scan.ShareSnapshot(connector.Caller{Scope: scope, AdHoc: adHoc})
+		return scan
+	}
+	start := connector.Position("{}")
+	read := func(want int, after connector.Position) *databasetest.Follower {
+		f := databasetest.Follow(t, scan(false), after)
 		databasetest.Same(t, f.Take(1), []string{fmt.Sprintf(`+{"n":%d,"s":"a"}`, want)})
-		if got := scope.TakeWarnings(); (got != nil) != warns {
-			t.Errorf("got the warning %q", got)
-		}
 		s.Exec(t, "UPDATE "+name+" SET n = n + 1")
 		return f
 	}
-	first := read(0, false)
-	read(0, false)
+	first := read(0, nil)
+	read(0, nil)
 	pid := first.Reader.(*scanReader).conn.PID()
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
 	scope.Close()
 	s.Await(t, fmt.Sprint("SELECT count(*) FROM pg_stat_activity WHERE pid = ", pid), "0")
-	read(2, true)
+	for adHoc, after := range map[bool]connector.Position{false: nil, true: start} {
+		if _, err := scan(adHoc).Open(t.Context(), connector.Split{ID: "0/1"}, after); !errors.Is(err, connector.ErrPermanent) {
+			t.Errorf("a scan started without the snapshot: %v", err)
+		}
+	}
+	read(2, start)
 }

@@ -8,16 +8,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// snapshotLinger is how long a finished scan keeps its exported snapshot for the other scans of a running query. It is
-// short, because those may be waiting for its connection in a pooler.
-const snapshotLinger = 10 * time.Second
-
-// sharedSnapshot is the snapshot that the first scan of an ad hoc query exports, and that the others import.
+// sharedSnapshot is the snapshot that the first scan of a query exports, and that the others import.
 type sharedSnapshot struct {
-	scope *connector.QueryScope
-
 	mu       sync.Mutex
 	name     string
 	exporter *pgconn.PgConn
@@ -25,14 +20,13 @@ type sharedSnapshot struct {
 }
 
 // ShareSnapshot implements database.SnapshotSharer.
-func (s *Scan) ShareSnapshot(scope *connector.QueryScope) {
+func (s *Scan) ShareSnapshot(caller connector.Caller) {
 	type key struct{ address, database string }
-	s.shared = scope.Share(key{s.cfg.Server.Address(), s.cfg.Server.Database}, &sharedSnapshot{scope: scope}).(*sharedSnapshot)
+	s.shared, s.adHoc = caller.Scope.Share(key{s.cfg.Server.Address(), s.cfg.Server.Database}, &sharedSnapshot{}).(*sharedSnapshot), caller.AdHoc
 }
 
-// begin opens the transaction of a scan. If the server cannot share the snapshot, as behind a load balancer, the scan
-// takes its own and warns: the result is still right unless the tables are changing.
-func (s *sharedSnapshot) begin(ctx context.Context, c *pgconn.PgConn) error {
+// begin opens the transaction of a scan. If the snapshot cannot be imported and is not required, the scan takes its own.
+func (s *sharedSnapshot) begin(ctx context.Context, c *pgconn.PgConn, required bool) error {
 	if s == nil {
 		return run(ctx, c, beginRead(""))
 	}
@@ -40,10 +34,12 @@ func (s *sharedSnapshot) begin(ctx context.Context, c *pgconn.PgConn) error {
 	if !first {
 		err = run(ctx, c, beginRead(name))
 	}
-	if !first && (name == "" || err != nil) {
-		s.scope.Warn("the scans of this query could not share a snapshot, so the result can contain part of a concurrent transaction")
-	}
-	if err != nil && !c.IsClosed() {
+	switch {
+	case c.IsClosed():
+	case !first && required && (name == "" || err != nil):
+		return database.Permanent(err, "the tables of the query cannot be read from one snapshot, because its connection was lost or the server cannot share it; "+
+			"run the query again, and connect to one server instead of a load balancer")
+	case err != nil:
 		if err = run(ctx, c, "ROLLBACK"); err == nil {
 			err = run(ctx, c, beginRead(""))
 		}
@@ -62,6 +58,8 @@ func (s *sharedSnapshot) export(ctx context.Context, c *pgconn.PgConn) (name str
 	results, err := c.Exec(ctx, beginRead("")+"; SELECT pg_catalog.pg_export_snapshot()").ReadAll()
 	if err == nil {
 		s.name = string(results[len(results)-1].Rows[0][0])
+	} else if c.IsClosed() { // the next scan tries again
+		s.exporter = nil
 	}
 	return s.name, true, err
 }
@@ -79,7 +77,7 @@ func (s *sharedSnapshot) retain(c *pgconn.PgConn) bool {
 	if s.name == "" || c != s.exporter {
 		return false
 	}
-	s.linger = time.AfterFunc(snapshotLinger, s.Close)
+	s.linger = time.AfterFunc(database.SnapshotLinger, s.Close)
 	return true
 }
 
