@@ -232,6 +232,9 @@ func (l *Log[T, P]) flush() {
 	for i, member := range l.Tables {
 		t := member.Common()
 		t.At.Replaying = t.At.Replaying && (at.Open || at.Behind)
+		if t.Draining && !t.At.Added && !at.Open && !at.Partial && !at.Behind {
+			t.EndDrain()
+		}
 		if t.hasRows() {
 			if t.Pending.Unordered || !t.Mirrored && l.resync.task.Idle() { // changes are no progress of a snapshot that is blocked
 				l.delay.NoteRows()

@@ -50,6 +50,10 @@ func (l *Log[T, P]) Add(member T) {
 // Schedule makes a resync start from the first row. With sweep, it also deletes the rows that the table no longer has.
 func (l *Log[T, P]) Schedule(member T, cause string, sweep bool) {
 	t := member.Common()
+	if t.Draining { // its rows cannot be read again
+		t.EndDrain()
+		return
+	}
 	if l.resync.table == member {
 		l.resync.stop()
 	}
@@ -98,7 +102,7 @@ func (l *Log[T, P]) Correct(t T, cause string, sweep bool) {
 // LoseRows applies on_data_lost to changes of one table whose rows the log does not identify. consequence continues the
 // reason unless a resync follows.
 func (l *Log[T, P]) LoseRows(member T, lost *connector.DataLost, consequence string) error {
-	if l.Resyncs(member) {
+	if l.Resyncs(member) || member.Common().Draining {
 		l.Correct(member, lost.Reason, true)
 		return nil
 	}
@@ -126,6 +130,9 @@ func (l *Log[T, P]) Fail(t T, lost *connector.DataLost, withSkip string) error {
 
 // LoseLog applies on_data_lost to a gap in the log. If all tables allow it, restart moves the position to the end of the log.
 func (l *Log[T, P]) LoseLog(lost *connector.DataLost, restart func() error) error {
+	if t, ok := l.Find(func(t T) bool { return t.Common().Draining }); ok { // the mirror opens the log again without it
+		return l.Blame(t, errDrainLost)
+	}
 	if t, fails := l.Find(func(t T) bool { return !l.Resyncs(t) && t.Common().OnDataLost != connector.SkipLoss }); fails {
 		return logError{l.Fail(t, lost, "take a new snapshot")}
 	}

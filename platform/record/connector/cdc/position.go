@@ -132,6 +132,8 @@ func (l *Log[T, P]) statusOf(t T) connector.TableStatus {
 	at := t.Common().At
 	s := connector.TableStatus{Name: t.Common().Name, Phase: connector.TableStreaming, Requested: at.Requested}
 	switch copied, about := t.Size(); {
+	case t.Common().Draining && at.Added:
+		s.Phase, s.Detail = connector.TableResyncing, "the table was altered or dropped"
 	case t.Copying():
 		s.Phase, s.Copied, s.About = connector.TableSnapshotting, copied, about
 	case at.Resyncing():

@@ -45,6 +45,7 @@ type Table struct {
 	OnDataLost connector.LostPolicy
 	Requested  int64 // see Requests
 	Mirrored   bool  // the table is part of a mirror
+	Draining   bool  // see drain.go
 
 	At      *Position
 	Rows    *database.RowReader

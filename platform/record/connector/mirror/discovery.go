@@ -81,6 +81,14 @@ func (r *reader) reconcile(ctx context.Context) error {
 	}
 	r.tables.include(listed)
 	var changed []Member
+	drains := map[*entry]*Drain{}
+	drop := func(e *entry) {
+		if r.canDrain(e) {
+			drains[e] = &Drain{}
+		} else {
+			r.remove(e)
+		}
+	}
 	for i := range r.tables.Tables {
 		e := &r.tables.Tables[i]
 		if id := r.requested(e.Table.Name); id > e.Requested {
@@ -91,7 +99,7 @@ func (r *reader) reconcile(ctx context.Context) error {
 		if fingerprint, ok := listed[e.Table.Name]; ok && fingerprint != e.Fingerprint {
 			changed = append(changed, r.member(e))
 		} else if !ok && !e.Absent {
-			r.remove(e)
+			drop(e)
 		}
 	}
 	found, err := r.db.Describe(ctx, changed)
@@ -100,14 +108,22 @@ func (r *reader) reconcile(ctx context.Context) error {
 	}
 	entries := r.tables.byName()
 	for _, m := range changed {
-		if f, ok := found[m.Name]; ok {
-			r.tables.define(entries[m.Name], &f)
-			entries[m.Name].Fingerprint = listed[m.Name]
-		} else {
+		e := entries[m.Name]
+		f, ok := found[m.Name]
+		if !ok {
 			delete(listed, m.Name)
-			r.remove(entries[m.Name])
+			drop(e)
+			continue
+		}
+		if r.canDrain(e) {
+			drains[e] = e.drainBefore(&f)
+		}
+		if drains[e] == nil {
+			r.tables.define(e, &f)
+			e.Fingerprint = listed[m.Name]
 		}
 	}
+	r.setDrains(drains)
 	r.listed = listed
 	r.outdated, r.outdate = context.WithCancel(context.Background())
 	return nil
@@ -121,7 +137,7 @@ func (r *reader) remove(e *entry) {
 }
 
 func (r *reader) member(e *entry) Member {
-	m := Member{Table: e.Table, Rules: e.Rules, Requested: e.Requested, OnAlter: func() { r.altered = true }}
+	m := Member{Table: e.Table, Rules: e.Rules, Requested: e.Requested, Drain: e.drain, OnAlter: func() { r.altered = true }}
 	at := connector.Position(e.At)
 	if at == nil && !e.newRequest { // only a new request overrides on_data_lost
 		at = must(json.Marshal(cdc.Position{Requested: e.Requested}))

@@ -27,12 +27,13 @@ type reader struct {
 	failed    map[string]time.Time // when each table last failed
 	failure   *failure
 
-	announced []Event // follow from the last reopening
-	reopened  bool    // no fetch has reported that yet
-	altered   bool    // see Member.OnAlter
-	copying   bool    // the initial snapshots may be running
-	events    *Encoder
-	encoder   *positionEncoder
+	announced  []Event // follow from the last reopening
+	reopened   bool    // no fetch has reported that yet
+	altered    bool    // see Member.OnAlter
+	copying    bool    // the initial snapshots may be running
+	endsDrains bool    // the next reconciliation applies the changes for which tables are draining
+	events     *Encoder
+	encoder    *positionEncoder
 }
 
 // failure is the permanent error of a table.
@@ -79,7 +80,7 @@ func (r *reader) settle(ctx context.Context) error {
 	var before entry
 	if r.failure = nil; f != nil {
 		e := r.tables.byName()[f.table]
-		before, e.Fingerprint = *e, ""
+		before, e.Fingerprint, r.endsDrains = *e, "", r.endsDrains || e.Draining
 	}
 	if err := database.Persist(ctx, r.log, "list the tables to mirror", func() error { return r.reconcile(ctx) }); err != nil {
 		return err
@@ -173,7 +174,7 @@ func (r *reader) read(ctx context.Context) (f connector.LogFetch, outdated bool,
 	ctx, cancel := context.WithCancel(fetchsize.With(ctx, nil)) // the limit counts events, not their rows
 	defer cancel()
 	if r.interruptible() {
-		if r.outdated.Err() != nil {
+		if r.endsDrains = r.drained(); r.endsDrains || r.outdated.Err() != nil {
 			return f, true, nil
 		}
 		defer context.AfterFunc(r.outdated, cancel)()

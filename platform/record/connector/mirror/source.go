@@ -39,6 +39,8 @@ type Member struct {
 	After     connector.Position
 	Requested int64  // see connector.ResyncRequest
 	Rules     *Rules // can be nil
+	// Drain is set if Table is no longer the current definition; see cdc.Table.Draining.
+	Drain *Drain
 	// OnAlter is called by the log reader before it returns changes that may require another definition.
 	OnAlter func()
 }

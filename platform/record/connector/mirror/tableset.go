@@ -39,7 +39,10 @@ type entry struct {
 	Requested int64  `json:"requested,omitempty"`
 	// At is the table's part of the position. It is nil if the table requires a snapshot.
 	At json.RawMessage `json:"at,omitempty"`
+	// Draining is set if Table has yet to receive its last changes.
+	Draining bool `json:"draining,omitempty"`
 
+	drain       *Drain // accompanies Draining after a reconciliation
 	staleParent string
 	newRules    bool // no event has contained Rules yet
 	newRequest  bool // the log has not been opened with Requested yet

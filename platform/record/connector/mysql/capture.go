@@ -21,7 +21,8 @@ const (
 
 // CaptureConfig configures a Capture.
 type CaptureConfig struct {
-	onAlter func() // see mirror.Member; nil for other sources
+	onAlter  func() // see mirror.Member; nil for other sources
+	draining bool   // see cdc.Table
 
 	Server     Server
 	Table      Name
@@ -134,7 +135,7 @@ func (s *Capture) openLog(ctx context.Context, tables []connector.LogTable, shar
 			return nil, fmt.Errorf("%w: a source of type %T cannot share a binlog connection", connector.ErrPermanent, t.Source)
 		}
 		r := &tableReader{cfg: &c.cfg, log: l}
-		r.Table = cdc.Table{Name: string(c.cfg.Table), Snapshots: c.cfg.Start == Initial, OnDataLost: c.cfg.OnDataLost, Mirrored: s.mirrored, Requested: c.Latest, At: &r.at.Position}
+		r.Table = cdc.Table{Name: string(c.cfg.Table), Snapshots: c.cfg.Start == Initial, OnDataLost: c.cfg.OnDataLost, Mirrored: s.mirrored, Draining: c.cfg.draining, Requested: c.Latest, At: &r.at.Position}
 		if was := s.previous[c.cfg.Table]; was != nil && !was.unusable {
 			r.table, r.hasCascades = was.table, was.hasCascades
 		}

@@ -90,12 +90,12 @@ func (l *logReader) connect(ctx context.Context) (err error) {
 
 // Prepare implements cdc.Driver. Added tables join once the reader has caught up, where their definitions are known.
 func (l *logReader) Prepare(ctx context.Context) error {
-	if at := l.Cursor(); !at.Open && !at.Partial && !at.Behind && l.Any(func(r *tableReader) bool { return r.at.Added }) {
+	if at := l.Cursor(); !at.Open && !at.Partial && !at.Behind && l.Any((*tableReader).AwaitsAdmission) {
 		l.syncGTIDs()
 		l.at.noteSnapshot()
 		_ = l.Close()
 		for _, r := range l.Tables {
-			if r.at.Added {
+			if r.AwaitsAdmission() {
 				r.at.Added, r.at.Columns, r.at.Prepared = false, nil, nil
 			}
 		}

@@ -182,7 +182,7 @@ func (m *mirroredSchema) OpenLog(ctx context.Context, members []mirror.Member) (
 	tables := make([]connector.LogTable, len(members))
 	for i, t := range members {
 		cfg := CaptureConfig{Server: m.server, Table: database.Qualify(m.options.Schema, t.Name), Key: t.Key, Start: Initial, OnDataLost: m.options.OnDataLost, ExactFloats: true}
-		cfg.onAlter = t.OnAlter
+		cfg.onAlter, cfg.draining = t.OnAlter, t.Drain != nil
 		if cfg.Schema, err = t.Schema(); err != nil {
 			return nil, &cdc.TableError{Table: i, Err: connector.InvalidConfig(err)}
 		}
@@ -192,7 +192,7 @@ func (m *mirroredSchema) OpenLog(ctx context.Context, members []mirror.Member) (
 	reader, err := leader.OpenLog(ctx, tables)
 	if l, ok := reader.(*logReader); ok {
 		leader.previous, m.previous = nil, map[Name]*tableReader{}
-		for _, r := range l.Tables {
+		for _, r := range l.Filter(func(r *tableReader) bool { return !r.Draining }) {
 			m.previous[r.cfg.Table] = r
 		}
 	}

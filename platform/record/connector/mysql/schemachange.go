@@ -88,6 +88,11 @@ func (l *logReader) statement(ctx context.Context, sql string, current []byte, s
 	if !l.current.whole {
 		l.end()
 	}
+	for _, r := range l.Tables {
+		if r.Draining && r.at.Added { // the next definition still depends on the names
+			r.noteRenames(r.subject(current).analyze(sql))
+		}
+	}
 	return l.eachStreaming(func(r *tableReader) error { return r.alter(ctx, sql, effects[r], strict) })
 }
 
@@ -102,6 +107,10 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 	if r.alteredBy = sql; r.Mirrored {
 		r.noteRenames(e)
 		r.cfg.onAlter()
+	}
+	if r.Draining {
+		r.followDrained(e)
+		return nil
 	}
 	rewritten := r.rewritten(e, strict)
 	// A cascading foreign key can have been used and dropped by now, in which case findCascades does not find it.

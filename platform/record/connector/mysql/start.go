@@ -30,6 +30,9 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	unknown := func(r *tableReader) bool { return r.table == nil || !r.Mirrored || r.at.Table == "" }
 	forget := l.prefetch(ctx, c, l.Filter(unknown))
 	err = l.Each(func(r *tableReader) error {
+		if r.Draining {
+			return r.useStoredTable(ctx, c)
+		}
 		if !unknown(r) { // from the previous reader
 			return r.useTable(ctx, c, r.table)
 		}
@@ -98,6 +101,10 @@ var errVersioned = errors.New("system-versioned tables are not supported, becaus
 
 // describe looks up the current definition of the table.
 func (r *tableReader) describe(ctx context.Context, c *conn) error {
+	if r.Draining { // the stored definition does not fit the binlog
+		r.EndDrain()
+		return nil
+	}
 	t, err := r.cfg.Server.describe(ctx, c, r.cfg.Table)
 	if err != nil {
 		return err

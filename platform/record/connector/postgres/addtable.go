@@ -60,7 +60,7 @@ func (r *tableReader) replace(ctx context.Context) error {
 
 // admitTables starts reading the changes of the added tables whose resync can start.
 func (l *logReader) admitTables() {
-	due := l.Filter(func(r *tableReader) bool { return r.at.Added && r.ResyncDue() })
+	due := l.Filter(func(r *tableReader) bool { return r.AwaitsAdmission() && r.ResyncDue() })
 	if len(due) == 0 || l.current.lsn != 0 || l.txn != 0 {
 		return
 	}

@@ -27,6 +27,7 @@ const (
 type CaptureConfig struct {
 	onAlter func() // see mirror.Member; nil for other sources
 	rules   *mirror.Rules
+	member  mirror.Member
 
 	Server      Server
 	Table       Name
@@ -199,7 +200,7 @@ func (s *Capture) openLog(ctx context.Context, tables []connector.LogTable, shar
 			return nil, fmt.Errorf("%w: a source of type %T cannot share a replication slot", connector.ErrPermanent, t.Source)
 		}
 		r := &tableReader{cfg: &c.cfg, log: l, timeColumns: c.timeColumns, storedValues: t.StoredValues, bound: c.bound, changes: changes{heldKeys: map[uint64]bool{}}}
-		r.Table = cdc.Table{Name: string(c.cfg.Table), Snapshots: c.cfg.Start == Initial, OnDataLost: c.cfg.OnDataLost, Mirrored: s.mirrored, Requested: c.Latest, At: &r.at.Position}
+		r.Table = cdc.Table{Name: string(c.cfg.Table), Snapshots: c.cfg.Start == Initial, OnDataLost: c.cfg.OnDataLost, Mirrored: s.mirrored, Draining: c.cfg.member.Drain != nil, Requested: c.Latest, At: &r.at.Position}
 		l.Tables = append(l.Tables, r)
 		l.bound = l.bound.with(c.bound)
 	}

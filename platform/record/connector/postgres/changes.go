@@ -184,6 +184,14 @@ func (r *tableReader) change(m *change, at lsn, more *missing) {
 	if m.kind == msgDelete {
 		return
 	}
+	if more != nil && r.Draining {
+		if needed, err := r.checkDroppedValues(m); err != nil {
+			if needed {
+				r.end(err, c.values, at, batch.UpdateAfter)
+			}
+			return
+		}
+	}
 	if more != nil && more.values == nil {
 		r.warnOfSkippedUpdate(m)
 		return // the row has been deleted or has another key, as the WAL will show
@@ -233,7 +241,7 @@ func (r *tableReader) hold(message []byte, at lsn, m *change) {
 		for _, k := range r.rows.Key {
 			miss.key = append(miss.key, bytes.Clone(c.values[k]))
 		}
-		if slices.Contains(c.columns, unloggedColumn) {
+		if slices.Contains(c.columns, unloggedColumn) && r.inCatalog() {
 			miss.record = r.recordText(m)
 		}
 		c.lacking = append(c.lacking, miss)
@@ -285,6 +293,9 @@ func (c *changes) forgetHeld() {
 
 // ask queries all rows with omitted values together.
 func (r *tableReader) ask(ctx context.Context) error {
+	if !r.canLookUp() {
+		return nil
+	}
 	c := &r.changes
 	side, err := r.log.aside(ctx)
 	if err != nil {
@@ -304,7 +315,7 @@ func (r *tableReader) ask(ctx context.Context) error {
 	var values [][]byte
 	for i, at := range r.rows.Key {
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
-		same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", r.rows.kinds[at].operand(r.cfg.Schema.Fields[at].Name), i+1, r.rows.kinds[at].name))
+		same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", r.rows.kinds[at].operand(r.currentName(at)), i+1, r.rows.kinds[at].name))
 		keys := make([][]byte, len(c.lacking))
 		for j, miss := range c.lacking {
 			keys[j] = miss.key[i]
@@ -312,8 +323,12 @@ func (r *tableReader) ask(ctx context.Context) error {
 		values = append(values, arrayText(keys))
 	}
 	var columns []string
-	for _, name := range r.cfg.Schema.Names() {
-		columns = append(columns, "t."+quote(name))
+	for i := range r.cfg.Schema.Fields {
+		column := "NULL"
+		if name := r.currentName(i); name != "" {
+			column = "t." + quote(name)
+		}
+		columns = append(columns, column)
 	}
 	sql := fmt.Sprintf("SELECT r.n, %s FROM unnest(%s) WITH ORDINALITY AS r(%s, n) JOIN %s AS t ON %s", strings.Join(columns, ", "), strings.Join(arrays, ", "), numbered(len(arrays)), r.table.name, strings.Join(same, " AND "))
 	found, err := r.lookUp(ctx, side, sql, values...)

@@ -59,7 +59,9 @@ type findings struct {
 func (l *logReader) newCheck(tables []*tableReader) *check {
 	c := &check{server: l.server}
 	for _, r := range tables {
-		c.tables = append(c.tables, inspection{reader: r, cfg: r.cfg, oid: r.at.Table, publication: r.publication, old: r.at.Catalog, awaitXID: r.at.AwaitXID})
+		if r.inCatalog() {
+			c.tables = append(c.tables, inspection{reader: r, cfg: r.cfg, oid: r.at.Table, publication: r.publication, old: r.at.Catalog, awaitXID: r.at.AwaitXID})
+		}
 	}
 	return c
 }

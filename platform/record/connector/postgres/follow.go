@@ -116,6 +116,8 @@ func (l *logReader) take(ctx context.Context, message []byte, at lsn) error {
 		var err error
 		switch {
 		case !m.concerns(r.table.id), r.at.Added:
+		case m.kind == msgRelation && r.Draining:
+			err = r.learnStored(ctx, &m.named)
 		case m.kind == msgRelation:
 			r.requireCheck() // the server describes a table again after any DDL
 			err = r.withDDL(ctx, r.learn(ctx, &m.named))

@@ -28,7 +28,7 @@ type maintenance struct {
 
 // requireCheck keeps later fetches from being checkpointed until the table has been checked.
 func (r *tableReader) requireCheck() {
-	if l := r.log; l.Shared {
+	if l := r.log; l.Shared && r.inCatalog() {
 		r.recheck, l.Checks.Required = l.started+1, l.started+1
 	}
 }
@@ -103,7 +103,7 @@ func (l *logReader) finishCheck(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(c.tables) == len(l.Tables) {
+	if len(c.tables) == len(l.Filter((*tableReader).inCatalog)) {
 		l.nextAudit = time.Now().Add(max(auditEvery, auditRatio*c.took))
 	}
 	for i := range c.tables {

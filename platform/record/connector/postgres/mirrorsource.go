@@ -165,7 +165,7 @@ func (m *mirroredSchema) OpenLog(ctx context.Context, members []mirror.Member) (
 		cfg := m.leader.cfg
 		cfg.Table, cfg.Key, cfg.ExactFloats, cfg.ExactNumbers = database.Qualify(m.options.Schema, t.Name), t.Key, true, true
 		cfg.DefaultPublication, cfg.Publication = cfg.Publication == "", cmp.Or(cfg.Publication, cfg.Slot)
-		cfg.onAlter, cfg.rules = t.OnAlter, t.Rules
+		cfg.onAlter, cfg.rules, cfg.member = t.OnAlter, t.Rules, t
 		if cfg.Schema, err = t.Schema(); err != nil {
 			return nil, &cdc.TableError{Table: i, Err: connector.InvalidConfig(err)}
 		}

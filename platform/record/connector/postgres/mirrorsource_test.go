@@ -183,3 +183,41 @@ func TestTheResyncOfATableWithoutAKeyYieldsToDDL(t *testing.T) {
 		t.Errorf("the snapshot has not started over: %q", events)
 	}
 }
+
+func TestAMirrorAppliesTheLastChangesOfADroppedTableOrColumn(t *testing.T) {
+	const long = "repeat('x', 9000)"
+	f := followMirror(t, "CREATE TABLE @.a (id int PRIMARY KEY, n int, b bytea, v varchar(3)); CREATE TABLE @.b (id int PRIMARY KEY, n int, s text); ALTER TABLE @.b ALTER s SET STORAGE EXTERNAL;"+
+		"CREATE TABLE @.c (n int); ALTER TABLE @.c REPLICA IDENTITY FULL; CREATE TABLE @.d (id int PRIMARY KEY, s varchar(1)); INSERT INTO @.b VALUES (1, 0, "+long+")")
+	f.await("sweep d character varying(1)")
+	changes := map[string][]string{}
+	f.forward = func(e mirror.Event) {
+		lines := []string{string(e.Action)}
+		if e.Rows != nil {
+			lines = databasetest.Changes(e.Rows.Retain())
+		}
+		for _, line := range lines {
+			if e.Action != mirror.Relax {
+				changes[e.Table.Name] = append(changes[e.Table.Name], strings.ReplaceAll(line, strings.Repeat("x", 9000), "long"))
+			}
+		}
+		changes[e.Table.Name] = slices.Compact(changes[e.Table.Name])
+	}
+	for _, sql := range []string{
+		`INSERT INTO @.a VALUES (1, 1, '\x01', 'abc'); ALTER TABLE @.a ADD other int; UPDATE @.a SET n = 2; DROP TABLE @.a`,
+		"UPDATE @.b SET n = 5", "ALTER TABLE @.b DROP n; INSERT INTO @.b VALUES (2, 'new')",
+		"INSERT INTO @.c VALUES (7), (8); DELETE FROM @.c WHERE n = 7; ALTER TABLE @.c RENAME TO renamed; DELETE FROM @.renamed; DROP TABLE @.renamed",
+		"INSERT INTO @.d VALUES (1, 'a'); ALTER TABLE @.d ALTER s TYPE varchar(2); INSERT INTO @.d VALUES (2, 'ab'); DROP TABLE @.d",
+	} {
+		f.exec(sql)
+	}
+	f.restart("")
+	f.await("sweep b text")
+	for table, want := range map[string][]string{
+		"a": {`+{"id":1,"n":1,"b":"AQ==","v":"abc"}`, `~{"id":1,"n":2,"b":"AQ==","v":"abc"}`, "drop"},
+		"b": {`~{"id":1,"n":5,"s":"long"}`, "mark", `+{"id":1,"s":"long"}`, `+{"id":2,"s":"new"}`, "sweep"},
+		"c": {`+{"n":7}`, `+{"n":8}`, `-{"n":7}`, "drop"},
+		"d": {`+{"id":1,"s":"a"}`, "drop"},
+	} {
+		databasetest.Same(t, changes[table], want)
+	}
+}

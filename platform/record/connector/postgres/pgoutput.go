@@ -65,6 +65,7 @@ type relation struct {
 type relationColumn struct {
 	name       string
 	oid        uint32 // of its type
+	modifier   int32  // its length or precision
 	identifies bool   // it is part of the replica identity
 }
 
@@ -121,8 +122,7 @@ func (m *change) decode(message []byte) error {
 		m.named = relation{name: c.text() + "." + c.text()}
 		c.byte() // its replica identity
 		for range c.short() {
-			column := relationColumn{identifies: c.byte()&1 != 0, name: c.text(), oid: c.word()}
-			c.word() // length or precision
+			column := relationColumn{identifies: c.byte()&1 != 0, name: c.text(), oid: c.word(), modifier: int32(c.word())}
 			if c.bad {
 				break
 			}

@@ -28,7 +28,7 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 		return err
 	}
 	if err = l.describeTables(ctx, side); err == nil { // the catalog check handles a replaced table
-		err = l.publish(ctx, l.Filter(func(r *tableReader) bool { return r.at.Table == "" || r.at.Table == r.table.oid }))
+		err = l.publish(ctx, l.Filter(func(r *tableReader) bool { return !r.Draining && (r.at.Table == "" || r.at.Table == r.table.oid) }))
 	}
 	switch {
 	case err != nil:
@@ -62,14 +62,24 @@ func (l *logReader) lockPolicy(inMirror lockPolicy) lockPolicy {
 
 func (l *logReader) describeTables(ctx context.Context, c *pgconn.PgConn) error {
 	s := survey{queries: describeQueries, locks: l.lockPolicy(omitSizes)}
-	for _, r := range l.Tables {
+	err := l.Each(func(r *tableReader) error {
+		if r.Draining {
+			return r.useStoredTable()
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	tables := l.Filter((*tableReader).inCatalog)
+	for _, r := range tables {
 		s.tables = append(s.tables, r.cfg.Table)
 	}
 	found, _, err := s.run(ctx, c)
 	if err != nil {
 		return err
 	}
-	for i, r := range l.Tables {
+	for i, r := range tables {
 		t, err := l.server.tableFrom(r.cfg.Table, found[i])
 		if err == nil {
 			err = r.useTable(t)

@@ -62,7 +62,7 @@ func (m *change) omits(column int) bool {
 // warnOfSkippedUpdate reports an UPDATE whose omitted values are no longer in the table under its key, unless the
 // results make no claim to consistency at this point.
 func (r *tableReader) warnOfSkippedUpdate(m *change) {
-	if r.log.Inconsistent(r) || !r.log.Shared && m.was == nil {
+	if r.log.Inconsistent(r) || r.Draining || !r.log.Shared && m.was == nil {
 		return
 	}
 	r.Pending.Warning = fmt.Sprintf("a row of table %s was temporarily missing or outdated in the results: its UPDATE omits unchanged TOAST values, "+
