@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"math/rand/v2"
 	"path/filepath"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
@@ -27,7 +29,7 @@ import (
 func (s *process) newOperator(kind string) (operator.Operator, error) {
 	return registry.New(kind, registry.Deps{
 		Source:        source.Deps{Open: s.openSource, Writers: s.topicWriters, Checkpoints: s.blobs, Answers: &s.answers},
-		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.outputSync(), TopicThrottle: s.topicThrottle, DurableTopics: s.options.NATSURL == "", AwaitedID: planner.CommittedID},
+		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.outputSync(), TopicThrottle: s.topicThrottle, DurableTopics: s.options.NATSURL == "", AwaitedID: planner.CommittedID, Place: markedPlace},
 		Lookup:        lookupjoin.Deps{Open: s.openLookup, Answers: &s.answers},
 		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, Trials: &s.rollbacks, BeforeCall: s.resetInstances(), Endpoints: s.endpoints, Secret: s.findSecret},
 		Tables:        changelognormalize.Deps{Topic: s.topicLayout},
@@ -100,4 +102,11 @@ func (s *process) outputSync() func() func(context.Context) (bool, error) {
 		return nil
 	}
 	return s.logDisk.Begin
+}
+
+// markedPlace implements sink.Deps.Place.
+func markedPlace(kind string, options json.RawMessage) string {
+	c := lineage.Connector{Kind: kind, IsSink: true}
+	_ = json.Unmarshal(options, &c.Options) // the planner has validated them
+	return c.MarkedPlace()
 }

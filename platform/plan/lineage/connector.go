@@ -94,6 +94,22 @@ func (c Connector) Address() string {
 	return Fingerprint(parts)
 }
 
+// Hosts returns the hosts in the address, with their ports. It is empty if the address consists of several options.
+func (c Connector) Hosts() (hosts []string) {
+	parts := c.Settings().With(connector.RoleAddress)
+	if len(parts) != 1 {
+		return nil
+	}
+	for _, list := range parts {
+		list, _, _ = strings.Cut(list, "?")
+		for entry := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' || r == ';' || r == ' ' }) {
+			host, _, _ := strings.Cut(plainAddress(entry), "/")
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
+}
+
 // plainAddress returns an address without the parts that commonly differ between spellings.
 func plainAddress(text string) string {
 	text, _, _ = strings.Cut(strings.TrimPrefix(text, "jdbc:"), "?")
@@ -124,4 +140,13 @@ func (c Connector) StoredLocations() []string {
 		return []string{released}
 	}
 	return []string{Fingerprint(released, omitted), released}
+}
+
+// MarkedPlace identifies the table of a sink and the table of its marks, regardless of the server. It is empty unless a missing
+// mark proves that a server lacks the sink's earlier rows.
+func (c Connector) MarkedPlace() string {
+	if !c.SinkCapabilities().SQLTable {
+		return ""
+	}
+	return Fingerprint(c.Location(), c.Settings().Text("checkpoint_table"))
 }

@@ -71,7 +71,7 @@ func (e *OutputLost) Error() string {
 	var missing string
 	switch last := e.Mark.Checkpoint; {
 	case e.Found == 0:
-		missing = fmt.Sprintf("checkpoints up to %d", last)
+		missing = fmt.Sprintf("checkpoints up to %d; if it is a new database, apply the file with --backfill", last)
 	case e.Found+1 >= last:
 		missing = fmt.Sprintf("checkpoint %d", last)
 	default:

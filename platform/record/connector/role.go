@@ -28,7 +28,7 @@ const (
 	RoleProgress
 	// RoleEnd determines whether a source ends. A source that was bounded cannot become unbounded.
 	RoleEnd
-	// RoleAddress selects the server. Data is assumed to move with it. The path of an option named url is a RoleLocation.
+	// RoleAddress selects the server. A source's data is assumed to move with it. The path of an option named url is a RoleLocation.
 	RoleAddress
 	// RoleAccess is for authentication and encryption.
 	RoleAccess

@@ -17,6 +17,7 @@ import (
 type writerMarks struct {
 	Writer  connector.WriterID `json:"writer"`
 	Options uint64             `json:"options"`
+	Place   string             `json:"place,omitempty"` // see Deps.Place
 	Marks   []storedMark       `json:"marks"`
 }
 
@@ -81,7 +82,7 @@ func (m *markTracker) restoreItem(item snapshot.Item, restored []connector.Trans
 		marks := loadMarks(w.Writer, w.Marks)
 		if item.Kind == snapshot.KindMarks {
 			m.published.add(marks)
-			if w.Options != m.options {
+			if w.Options != m.options && (w.Place == "" || w.Place != m.place) {
 				m.unconfirmed[w.Writer] = w.Options
 			}
 			continue
@@ -143,9 +144,9 @@ func (m *markTracker) encode(set markSet, unconfirmed map[connector.WriterID]uin
 		if !m.owns(id) {
 			continue
 		}
-		w := writerMarks{Writer: id, Options: m.options, Marks: storeMarks(set[id])}
+		w := writerMarks{Writer: id, Options: m.options, Place: m.place, Marks: storeMarks(set[id])}
 		if options, ok := unconfirmed[id]; ok {
-			w.Options = options
+			w.Options, w.Place = options, ""
 		}
 		writers = append(writers, w)
 	}

@@ -58,6 +58,7 @@ type markTracker struct {
 	ctx     *operator.Context
 	options uint64 // the fingerprint of the sink's configuration
 	itemKey string // see MarkHeirs
+	place   string // see Deps.Place
 
 	mu        sync.Mutex
 	published markSet
@@ -66,7 +67,7 @@ type markTracker struct {
 	// done so when the next checkpoint is committed.
 	inherited []connector.Mark
 	// unconfirmed contains the fingerprints of writers whose marks were made with another configuration, which may have
-	// named another destination.
+	// named another destination. The same place at another address is expected to have the marks.
 	unconfirmed map[connector.WriterID]uint64
 }
 

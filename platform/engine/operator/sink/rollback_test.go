@@ -151,7 +151,12 @@ func (j *markedJob) restart(parallelism int, published bool) {
 			}
 			restored = append(restored, it)
 		}
-		o := New(Deps{Open: func(context.Context, string, json.RawMessage, *schema.Schema, connector.SinkPlan) (connector.Sink, error) {
+		place := func(_ string, options json.RawMessage) string {
+			var o struct{ Table string }
+			_ = json.Unmarshal(options, &o)
+			return o.Table
+		}
+		o := New(Deps{Place: place, Open: func(context.Context, string, json.RawMessage, *schema.Schema, connector.SinkPlan) (connector.Sink, error) {
 			return j.table, nil
 		}})
 		err := o.Open(&operator.Context{
@@ -299,6 +304,16 @@ var rollbackCases = map[string]func(j *markedJob, rollBack func()){
 		j.config = `{"options":{"host":"standby"}}`
 		j.restart(2, true)
 		j.expect(0, 1, 2)
+	},
+	"of the same table on an empty server": func(j *markedJob, _ func()) {
+		j.stop()
+		j.config = `{"mode":"upsert","options":{"table":"t","host":"first"}}`
+		j.restart(2, false)
+		j.publish()
+		j.stop()
+		j.table, j.config = newMarkedTable(), `{"mode":"upsert","options":{"table":"t","host":"second"}}`
+		j.restart(2, true)
+		j.expect(0, 0, 2)
 	},
 	"of a new destination, but not the switch to it": func(j *markedJob, _ func()) {
 		j.prepare("k", 0)

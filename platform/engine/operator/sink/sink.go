@@ -60,6 +60,8 @@ type Deps struct {
 	DurableTopics bool
 	// AwaitedID is the operator ID of the sink whose output callers wait for. It never delays a checkpoint.
 	AwaitedID string
+	// Place identifies a sink's table and marks regardless of the server. It is empty if a missing mark proves no loss. It can be nil.
+	Place func(kind string, options json.RawMessage) string
 }
 
 func onDisk() func(context.Context) (bool, error) {
@@ -201,6 +203,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	o.stored = o.deps.OnDisk()
 	o.committer = newCommitter(o.publish, ctx, o.deps.OnDisk, o.free, restored)
+	if o.deps.Place != nil && o.config.Overwrites() { // an append-only sink can continue anywhere
+		o.committer.marks.place = o.deps.Place(o.config.Connector, o.config.Options)
+	}
 	if o.adopt, err = o.committer.marks.restore(&o.config, restored); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
@@ -20,8 +19,7 @@ func (s *Service) diverges(ctx context.Context, d *decision) bool {
 		return true
 	}
 	return d.continuesState() && slices.ContainsFunc(d.outcomes, func(o outcome) bool {
-		unrecorded := o.Kind == sink.Kind && o.stale && !o.incomplete // see leavesIncomplete
-		return unrecorded || o.changesServer()
+		return o.Kind == sink.Kind && o.stale && !o.incomplete // see leavesIncomplete
 	})
 }
 
@@ -48,9 +46,4 @@ func (s *Service) mayHaveLaterOutput(p *plan) bool {
 // continuesDestination reports whether a keyed or changelog sink relies on the rows that an earlier revision has written.
 func (o outcome) continuesDestination() bool {
 	return o.Kind == sink.Kind && o.maintained && o.previous != nil && o.previous.destination == o.destination
-}
-
-// changesServer reports whether a sink expects those rows at another address.
-func (o outcome) changesServer() bool {
-	return o.continuesDestination() && lineage.ConnectorOf(o.Operator).Address() != lineage.ConnectorOf(o.previous.Operator).Address()
 }

@@ -128,6 +128,9 @@ func outcomes(from, to *jobgraph.Graph, changes []*weirv1.StateChange, failed fa
 		hasRows := r.Kind == sink.Kind && o.previous != nil && o.previous.destination == r.destination && o.previous.name == r.name
 		o.stale = r.maintained && o.fate != continued && (hasRows || slices.ContainsFunc(r.input.Sources, wasRead))
 		o.stale = o.stale || hasRows && o.previous.encoding.retracts && !r.maintained // plain rows would follow a changelog
+		if !o.stale && o.movesUnchecked() {
+			o.stale, o.cause = true, "has another address, and Weir cannot check whether that server has the rows already written"
+		}
 		if o.leftovers = r.maintained && slices.ContainsFunc(from.FormerDestinations, r.isStoredAs); o.leftovers {
 			o.stale, o.cause = true, "writes to a destination that may still contain the rows of a sink that was removed earlier"
 		}

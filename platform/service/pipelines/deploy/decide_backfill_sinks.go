@@ -43,6 +43,7 @@ func (s *Service) prepareSink(ctx context.Context, b *rebuild, o outcome) error 
 	var d *backfill.Difference
 	var incomparable error
 	doubtful := past.doubt != "" || b.explicit && (b.recomputesAll() || (!b.oldGraph.SQL || b.oldGraph.KeptOperators) && o.fate != continued)
+	doubtful = doubtful || o.changesServer() // the server may be empty
 	if previous != nil && slices.Contains(b.failed.Operators, previous.ID) {
 		b.warnings.add("check the destination, and then delete them", "the dead letters of %s stay open: a backfill writes the current rows of a keyed sink again, but does not repeat deletes or appended rows", o.name)
 	}
@@ -57,6 +58,9 @@ func (s *Service) prepareSink(ctx context.Context, b *rebuild, o outcome) error 
 		previous != nil && (previous.hasTemporalFilter() || b.readsStoredTable(previous) || len(relaxedOperators(b.oldGraph, b.Graph, o)) > 0)
 	if maintained && (differs || doubtful) {
 		d, incomparable = differenceFor(o, previous, differs, doubtful)
+	}
+	if incomparable == nil && o.changesServer() && (d == nil || !d.Upsert) {
+		incomparable = errors.New("it has another address, and its changelog cannot be written again")
 	}
 	if d != nil {
 		d.KeepLateRows, past.keysRepeat = past.windows, past.keysRepeat && d.Upsert

@@ -159,7 +159,9 @@ func stops(t *testing.T, kind, name string, r plannedScript, f *connector.Field)
 // mustStop reports whether a change of an option has to be rejected for one of the valid tables.
 func mustStop(kind, name string, spec connector.Spec, f *connector.Field) bool {
 	switch {
-	case f.Role == connector.RoleAddress, f.Role == connector.RoleAccess, f.Role == connector.RoleTuning:
+	case f.Role == connector.RoleAddress: // a SQL table's marks show whether its rows have moved
+		return kind == sink.Kind && mirrorCatalogs[name] == "" && name != "http" && !connectors.SinkCapabilities(name).SQLTable
+	case f.Role == connector.RoleAccess, f.Role == connector.RoleTuning:
 		return false
 	case !f.Affects(schema.MustParse("id:int64,f:float32" + map[string]string{"history": ",ts:timestamp"}[name])): // the columns of scriptWith
 		return false
