@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// A collation can make different keys equal, so that an upsert would overwrite the row of another key. A sink that is the only
-// writer of its table rejects such an upsert, unless the same transaction deletes the stored spelling. With several writers,
-// that delete can arrive later, so the upsert replaces the spelling.
+// A collation can make different keys equal, so that an upsert would overwrite the row of another key. A sink rejects such an
+// upsert, unless the same transaction deletes the stored spelling. With several writers, that delete can arrive later, which a
+// writer cannot tell from a collision. Without ExactKeysField, their upserts therefore replace the spelling.
 
 // ErrKeyCollision is the reason for such a rejection.
 var ErrKeyCollision error = Conflict{Unique: true, Err: errors.New("the table has a row whose key is spelled differently, but is equal in the key column's collation; " +

@@ -92,7 +92,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	update := func(exactly bool) string {
 		return " ON DUPLICATE KEY UPDATE " + strings.Join(append([]string{s.same(exactly)}, set...), ", ")
 	}
-	s.replace, s.respell = update(l.cfg.Grouped), update(false)
+	s.replace, s.respell = update(l.cfg.Grouped || l.cfg.ExactKeys), update(false)
 	s.remove = "DELETE FROM " + t.name + " WHERE "
 	return s, nil
 }

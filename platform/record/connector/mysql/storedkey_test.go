@@ -79,6 +79,9 @@ func TestKeysThatTheTableTreatsAsEqualDoNotShareARow(t *testing.T) {
 	databasetest.RoundedKeys(t, s, "datetime", "float", func(table string, columns *schema.Schema) connector.Sink {
 		return sinkOf(t, SinkConfig{Table: Name(table), Schema: columns, Key: []string{"k"}, ExactKeys: true})
 	})
+	databasetest.KeyCollisionsOfOneTask(t, s, "varchar(9)", func(table string, g connector.Guarantee) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"s"}, Guarantee: g, ExactKeys: true})
+	})
 	databasetest.KeyCollisions(t, s, "varchar(9)", func(table string) connector.Sink {
 		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"s"}, Grouped: true, ConflictTimeout: databasetest.ConflictTimeout})
 	})

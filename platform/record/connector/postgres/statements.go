@@ -100,7 +100,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			s.insert += fmt.Sprintf(" WHERE record_image_ne(%s, %s)", rowOf("t", updated), rowOf("EXCLUDED", updated))
 		}
 	}
-	if s.respell = s.insert; l.cfg.Grouped {
+	if s.respell = s.insert; l.cfg.Grouped || l.cfg.ExactKeys {
 		s.insert += sameSpelling(columns, key)
 	}
 	same := []string{t.typeCheck()}

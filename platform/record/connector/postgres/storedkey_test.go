@@ -56,6 +56,9 @@ func TestKeysThatTheTableTreatsAsEqualDoNotShareARow(t *testing.T) {
 	databasetest.RoundedKeys(t, s, "timestamp", "real", func(table string, columns *schema.Schema) connector.Sink {
 		return sinkOf(t, SinkConfig{Table: Name(table), Schema: columns, Key: []string{"k"}, ExactKeys: true})
 	})
+	databasetest.KeyCollisionsOfOneTask(t, s, "citext", func(table string, g connector.Guarantee) connector.Sink {
+		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"s"}, Guarantee: g, ExactKeys: true})
+	})
 	databasetest.KeyCollisions(t, s, "citext", func(table string) connector.Sink {
 		return sinkOf(t, SinkConfig{Table: Name(table), Key: []string{"s"}, Grouped: true, ConflictTimeout: databasetest.ConflictTimeout})
 	})

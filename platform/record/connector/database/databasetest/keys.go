@@ -61,3 +61,17 @@ func KeyCollisions(t *testing.T, s Server, column string, sink func(table string
 		g.run(t, step, false)
 	}
 }
+
+// KeyCollisionsOfOneTask is like KeyCollisions for a sink with exact keys that is not grouped.
+func KeyCollisionsOfOneTask(t *testing.T, s Server, column string, sink func(table string, g connector.Guarantee) connector.Sink) {
+	t.Helper()
+	for _, guarantee := range []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce} {
+		table := s.Table(t, "n bigint, s "+column+" PRIMARY KEY")
+		to := sink(table, guarantee)
+		rejected := Put(t, to, 1, Made(t, Schema, `{"n":1,"s":"aB"}`, `{"n":2,"s":"c"}`))
+		rejected = append(rejected, Put(t, to, 2, Made(t, Schema, `{"n":3,"s":"Ab"}`, `{"n":4,"s":"C"}`, `-{"n":2,"s":"c"}`))...)
+		if got := s.Rows(t, "SELECT n FROM "+table+" ORDER BY n"); len(rejected) != 1 || !strings.Contains(rejected[0], "spelled differently") || !slices.Equal(got, []string{"1", "4"}) {
+			t.Errorf("%s: got the rows %q and the dead letters %q", guarantee, got, rejected)
+		}
+	}
+}
