@@ -48,6 +48,9 @@ func (s *Sink) repeat(ctx context.Context, l Repeatable, t *connector.Transactio
 	}
 	var refused []connector.RefusedRow
 	err := s.to.open(ctx)
+	if err == nil {
+		err = checkPrevious(ctx, []*part{{sink: s, transactions: []connector.Transaction{*t}}})
+	}
 	if part := 0; err == nil {
 		err = s.eachChunk(ctx, *t, func(b *batch.Batch, statements Statements) error {
 			l.Number(t, part)
@@ -61,6 +64,9 @@ func (s *Sink) repeat(ctx context.Context, l Repeatable, t *connector.Transactio
 			connector.ReportProgress(ctx)
 			return failpoint.Hit(failpoint.SinkChunkPublished)
 		})
+	}
+	if err == nil { // after the rows, so that a mark implies them
+		_, err = l.Mark(ctx, t.Writer.String(), t.Checkpoint)
 	}
 	if err == nil && t.Doubt != connector.AssumePublished {
 		s.settled = published{t.Writer, t.Checkpoint}

@@ -33,14 +33,18 @@ func (s *Server) resolveAlias(ctx context.Context, alias string) (indexes map[st
 	return indexes, nil
 }
 
-// rejectFilteredAlias fails for an alias with a filter, because the server ignores the filter when it fetches by ID.
-func (l *asked) rejectFilteredAlias(ctx context.Context) error {
+// rejectFilteredAlias fails for an alias with a filter, because the server ignores the filter when it fetches by ID. index is
+// the one that the server reads.
+func (l *asked) rejectFilteredAlias(ctx context.Context, index string) error {
 	indexes, err := l.cfg.Server.resolveAlias(ctx, l.cfg.Index)
 	if codeOf(err) == http.StatusForbidden {
-		return nil // the user may only read documents
+		if index == l.cfg.Index { // the user may only read documents, which suffices for an index
+			return nil
+		}
+		return database.Permanent(err, "%s is an alias, and lookups by document ID would ignore any filter of it; grant view_index_metadata on the alias, or read index %s", l.cfg.Index, index)
 	}
-	for name, index := range indexes {
-		if index.Aliases[l.cfg.Index].Filter != nil {
+	for name, aliased := range indexes {
+		if aliased.Aliases[l.cfg.Index].Filter != nil {
 			return database.Permanent(nil, "alias %s has a filter, which lookups by document ID would ignore; read index %s, and add the filter to the ON clause", l.cfg.Index, name)
 		}
 	}

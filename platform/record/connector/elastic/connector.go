@@ -116,7 +116,7 @@ var sinkSpec = connector.Spec{
 			"as in orders-{country}. Dates and timestamps require a format after a colon, as in logs-{ts:yyyy.MM.dd}, and are formatted in UTC."},
 		{Name: "key", Type: connector.Text, Role: connector.RoleKey, Public: true, Doc: "The columns that form the document ID, separated by semicolons. In SQL, this is the PRIMARY KEY."},
 		betweenField,
-		database.DeliveryField, finiteField, singleIndexField,
+		database.DeliveryField, finiteField, singleIndexField, marksField,
 		{Name: "batch_size", Also: []string{"sink.bulk-flush.max-size"}, Type: connector.Size, Role: connector.RoleTuning, Default: "5MiB", Doc: "The maximum size of a bulk request. A " +
 			"larger document is sent in a separate request. Keep this below the server's http.max_content_length."},
 		{Name: "gzip", Type: connector.Flag, Role: connector.RoleTuning, Doc: "Compress requests with gzip, which helps on slow networks."},
@@ -151,7 +151,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 		return cfg, err
 	}
 	cfg.Index, cfg.Schema, cfg.Key, cfg.Between, cfg.BatchSize = v.Text("index"), rows, connector.KeyColumns(v.Text("key"), rows), v.Text(betweenField.Name), int(v.Number("batch_size"))
-	cfg.RejectNonFinite, cfg.SingleIndex = v.Flag(finiteField.Name), v.Flag(singleIndexField.Name)
+	cfg.RejectNonFinite, cfg.SingleIndex, cfg.Marks = v.Flag(finiteField.Name), v.Flag(singleIndexField.Name), v.Flag(marksField.Name)
 	if cfg.BatchSize < 1 || cfg.BatchSize > maxBatch {
 		return cfg, sinkSpec.Fault("batch_size", "must be between 1 byte and %d MiB", maxBatch>>20)
 	}

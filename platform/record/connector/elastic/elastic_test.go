@@ -110,11 +110,37 @@ func TestConformanceSuites(t *testing.T) {
 		begin("sink")
 		connectortest.Sink(t, c)
 		connectortest.LimitedSource(t, source)
+		if key == "" {
+			begin("rollback")
+			rollback := connectortest.RollbackCase{SinkCase: c, Snapshot: func(t *testing.T) func() { return saveIndexes(t, server, index, marksIndex) }}
+			rollback.Open = func(t *testing.T) connector.Sink {
+				return sinkOf(t, nil, server.URL(), `"index":"`+index+`","require_marks":true`, databasetest.Schema, connector.ExactlyOnce)
+			}
+			connectortest.SinkRollback(t, rollback)
+		}
 		begin("cut")
 		connectortest.SinkCut(t, cut, c)
 		if key != "" { // it has a hundred thousand rows
 			begin("rescaled")
 			connectortest.SinkRescaled(t, c)
+		}
+	}
+}
+
+// saveIndexes copies indexes with the versions of their documents, and returns a function that restores them.
+func saveIndexes(t *testing.T, server *elastictest.Server, indexes ...string) (restore func()) {
+	clone := func(from, to string) {
+		server.Ask(t, http.MethodPut, "/"+from+"/_settings", `{"index.blocks.write":true}`)
+		server.Ask(t, http.MethodPost, "/"+from+"/_clone/"+to+"?wait_for_active_shards=1", `{"settings":{"index.blocks.write":null}}`)
+		server.Ask(t, http.MethodPut, "/"+from+"/_settings", `{"index.blocks.write":null}`)
+	}
+	for _, index := range indexes {
+		clone(index, "saved-"+index)
+	}
+	return func() {
+		for _, index := range indexes {
+			server.Ask(t, http.MethodDelete, "/"+index, "")
+			clone("saved-"+index, index)
 		}
 	}
 }

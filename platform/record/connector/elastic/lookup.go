@@ -1,6 +1,7 @@
 package elastic
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -56,12 +57,13 @@ func (l *asked) Open(ctx context.Context, _ *schema.Schema) (*database.RowReader
 		}
 		l.key.columns = append(l.key.columns, at)
 	}
-	if err := l.rejectFilteredAlias(ctx); err != nil {
-		return nil, err
-	}
 	rows := newReader(l.cfg.Index, l.cfg.Schema)
 	l.path = "/" + url.PathEscape(l.cfg.Index) + "/_mget?" + rows.only()
-	if _, err := l.get(ctx, []byte(`{"ids":["weir"]}`), 1); err != nil { // fails unless documents can be fetched by ID
+	docs, err := l.get(ctx, []byte(`{"ids":["weir"]}`), 1) // fails unless documents can be fetched by ID
+	if err == nil {
+		err = l.rejectFilteredAlias(ctx, cmp.Or(docs[0].Index, l.cfg.Index))
+	}
+	if err != nil {
 		return nil, err
 	}
 	l.rows, l.existed = rows, true

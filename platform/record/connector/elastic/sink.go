@@ -28,6 +28,7 @@ type SinkConfig struct {
 
 	RejectNonFinite bool // see finiteField
 	SingleIndex     bool // see singleIndexField
+	Marks           bool // see marksField
 }
 
 // Sink writes documents.
@@ -42,11 +43,14 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	if cfg.Guarantee == connector.ExactlyOnce && cfg.Server.Log != nil {
-		cfg.Server.Log.Info("cannot check whether the index has lost output, so a rollback would not be detected", "index", cfg.Index)
+	newLink := func() database.Link {
+		if cfg.Marks && cfg.Guarantee == connector.ExactlyOnce {
+			return markedLink{&link{cfg: &cfg}}
+		}
+		return &link{cfg: &cfg}
 	}
 	s, err := database.NewSink(database.SinkConfig{Table: "index " + cfg.Index, Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Log: cfg.Server.Log,
-		Link: func() database.Link { return &link{cfg: &cfg} }, NewValidator: to.newValidator})
+		Link: newLink, NewValidator: to.newValidator})
 	return &Sink{s, &cfg}, err
 }
 
