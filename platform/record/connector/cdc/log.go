@@ -3,6 +3,7 @@
 package cdc
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -68,7 +69,8 @@ type Log[T Member[P], P any] struct {
 	wake         chan struct{}
 	trouble      database.ReadRetry
 	resync       resync[T]
-	interrupted  bool // Collect has returned only for maintenance
+	uncorrected  error // see Correct
+	interrupted  bool  // Collect has returned only for maintenance
 
 	stored  []*storedTable[P] // replaced, never modified
 	restore func()
@@ -86,8 +88,9 @@ type Log[T Member[P], P any] struct {
 func (l *Log[T, P]) Open(ctx context.Context, open func() error) error {
 	l.wake = make(chan struct{}, 1)
 	err := database.Persist(ctx, l.Logger, "start CDC for "+l.Subject(), func() error {
+		l.uncorrected = nil
 		err := open()
-		if err != nil {
+		if err = cmp.Or(err, l.uncorrected); err != nil {
 			l.Driver.Disconnect()
 		}
 		return l.Driver.Explain(err)
@@ -163,7 +166,7 @@ func (l *Log[T, P]) read(ctx context.Context) (err error) {
 	} else {
 		err = l.stream(ctx)
 	}
-	if err == nil {
+	if err = cmp.Or(err, l.uncorrected); err == nil {
 		l.flush()
 	}
 	return err
@@ -258,7 +261,7 @@ func (l *Log[T, P]) rollBack() {
 	l.resync.stop()
 	l.Driver.Disconnect()
 	l.restore()
-	l.Drained, l.interrupted = false, false
+	l.Drained, l.interrupted, l.uncorrected = false, false, nil
 	for i, t := range l.Tables {
 		*t.Place() = l.stored[i].place
 		t.Common().Pending.discard(t.Common().Rows)

@@ -88,10 +88,12 @@ func (l *Log[T, P]) Resyncs(member T) bool {
 // maxFreezingRows is the estimated size up to which checkpoints wait for a correction although the user has chosen resyncs.
 const maxFreezingRows = 100_000
 
-// Correct schedules a resync for rows that have changed without log records, and makes checkpoints wait for it.
+// Correct schedules a resync for rows that have changed without log records, and makes checkpoints wait for it. For a source
+// without snapshots, it applies on_data_lost instead, before the next fetch.
 func (l *Log[T, P]) Correct(t T, cause string, sweep bool) {
 	if !t.Common().Snapshots {
-		t.Common().Pending.Warning = cause + "; the affected rows are not read again, because the source takes no snapshots"
+		err := l.LoseRows(t, &connector.DataLost{Split: t.Common().Name, Reason: cause}, "; the affected rows are not read again, because the source takes no snapshots")
+		l.uncorrected = cmp.Or(l.uncorrected, l.Blame(t, err))
 		return
 	}
 	_, about := t.Size()

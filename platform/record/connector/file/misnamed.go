@@ -1,6 +1,9 @@
 package file
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // maxListedFields is the number of field names that a warning shows.
 const maxListedFields = 10
@@ -19,3 +22,6 @@ func (r *reader) misnamedColumn() string {
 	r.source.logMisnamed.Do(func() { r.source.cfg.Log.Warn(warning) })
 	return warning
 }
+
+// errRepeatedHeader rejects a record of one field that can be both a row and a header.
+var errRepeatedHeader = errors.New("the line repeats the header, as in concatenated files; if it is a row, put the value in quotes")

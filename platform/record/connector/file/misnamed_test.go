@@ -2,6 +2,7 @@ package file
 
 import (
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -24,7 +25,7 @@ func TestAColumnThatIsNullBecauseOfItsNameIsReported(t *testing.T) {
 		{"nested.json", `{"user":{"id":1}}`, ""},
 	} {
 		path := write(t, filepath.Join(t.TempDir(), c.name), c.content)
-		v, err := sourceSpec.Read([]byte(`{"path":"` + filepath.ToSlash(path) + `"}`))
+		v, err := sourceSpec.Read([]byte(`{"path":"` + filepath.ToSlash(path) + `","check_names":` + strconv.FormatBool(c.name == "connect.json" || c.name == "nested.json") + "}"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,8 +39,11 @@ func TestAColumnThatIsNullBecauseOfItsNameIsReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		f, err := r.Next(t.Context())
+		for _, rejected := range f.Rejected {
+			decoded += rejected.Reason
+		}
 		f.Warning += decoded
-		if _ = r.Close(); err != nil || (f.Warning == "") != (c.field == "") || !strings.Contains(f.Warning, c.field) {
+		if _ = r.Close(); err != nil || c.name == "connect.json" && f.Batch != nil || (f.Warning == "") != (c.field == "") || !strings.Contains(f.Warning, c.field) {
 			t.Errorf("%s: warning %q, error %v", c.name, f.Warning, err)
 		}
 	}

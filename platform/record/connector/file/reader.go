@@ -251,7 +251,9 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 			r.broken = r.ending(err)
 			break
 		}
-		if err = rec.Err; err == nil {
+		if err = rec.Err; err == nil && r.text.RepeatsHeader(rec.Value) {
+			err = errRepeatedHeader
+		} else if err == nil {
 			err = r.add(rec)
 		}
 		if err != nil {
@@ -261,10 +263,6 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 			fetch.Rejected = append(fetch.Rejected, r.reject(rec, err))
 			continue
 		}
-		if fetch.Warning == "" && r.text.RepeatsHeader(rec.Value) {
-			fetch.Warning = fmt.Sprintf("line %d of %s repeats the header, but is read as a row; remove it, or filter it out in the query", rec.Number, r.name)
-			r.source.logHeader.Do(func() { r.source.cfg.Log.Warn(fetch.Warning) })
-		}
 		// A pipe gives what it has: the next record may be long in coming.
 		if r.pump != nil && !r.text.Buffered() {
 			break
@@ -273,7 +271,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.builder.Len() > 0 {
 		fetch.Batch = r.builder.Finish(r.name, 0)
 		if !r.emitted {
-			r.emitted, fetch.Warning = true, cmp.Or(r.source.undeclaredPartition(r.name, fetch.Batch), r.misnamedColumn(), fetch.Warning)
+			r.emitted, fetch.Warning = true, cmp.Or(r.source.undeclaredPartition(r.name, fetch.Batch), r.misnamedColumn())
 		}
 	}
 	fetch.Bytes = int(at - begin)

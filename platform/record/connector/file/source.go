@@ -87,7 +87,6 @@ type Source struct {
 
 	logUndeclared sync.Once // see undeclaredPartition
 	logMisnamed   sync.Once // see misnamedColumn
-	logHeader     sync.Once // for a repeated CSV header
 }
 
 // NewSource makes a source.

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/bits"
 	"slices"
@@ -64,11 +65,19 @@ func (r *reader) usesLabel(value any, index int) bool {
 	return n == int64(index)+1
 }
 
-// revealLabels reads the masked labels that a change uses from the table. It warns if no row has a label anymore.
+var errMaskedLabel = errors.New("the label is unknown, because the server reports characters such as emoji as question marks, and no row has the label anymore; " +
+	"run SET GLOBAL binlog_row_metadata = 'FULL'")
+
+// usesMaskedLabel reports whether a binlog value contains a label that has not been revealed.
+func (r *reader) usesMaskedLabel(value any) bool {
+	return slices.ContainsFunc(r.masked, func(m maskedLabel) bool { return r.usesLabel(value, m.index) })
+}
+
+// revealLabels reads the masked labels that a change uses from the table. A label that no row has anymore stays masked.
 func (r *tableReader) revealLabels(ctx context.Context, kind batch.Kind, row image) error {
 	l := &r.changes.layout
 	for i, values := range l.readers {
-		if values == nil || len(values.masked) == 0 || kind == batch.Delete && !slices.Contains(r.Rows.Key, i) {
+		if values == nil || len(values.masked) == 0 || r.Draining || kind == batch.Delete && !r.keyless() && !slices.Contains(r.Rows.Key, i) {
 			continue
 		}
 		for j := len(values.masked) - 1; j >= 0; j-- {
@@ -82,14 +91,11 @@ func (r *tableReader) revealLabels(ctx context.Context, kind batch.Kind, row ima
 				m.scanned = true
 				found, err = r.readLabel(ctx, values, m.index, nil, "")
 			}
-			switch {
-			case err != nil:
+			if err != nil {
 				return err
-			case found:
+			}
+			if found {
 				values.masked = slices.Delete(values.masked, j, j+1)
-			default:
-				r.Pending.Warning = fmt.Sprintf("label %q of column %s in table %s may be wrong, because the server reports characters such as emoji as question marks, "+
-					"and no row has the label anymore; run SET GLOBAL binlog_row_metadata = 'FULL'", values.labels[m.index], values.name, r.table.name)
 			}
 		}
 	}

@@ -28,8 +28,12 @@ func TestALabelThatNoRowHasRequiresFullMetadata(t *testing.T) {
 	s.whileStopped("SET GLOBAL binlog_row_metadata = 'FULL'; " + flip + "; SET GLOBAL binlog_row_metadata = DEFAULT")
 	databasetest.Same(t, s.Take(2), []string{`~{"n":1,"s":"👍"}`, `~` + rowOne})
 	s.whileStopped(flip)
-	if s.Take(2); !strings.Contains(s.Warning, `label "?" of column s`) {
-		t.Errorf("warning %q", s.Warning)
+	var changes []string
+	for changes = s.Changes(); len(s.Last.Rejected) == 0; {
+		changes = append(changes, s.Changes()...)
+	}
+	if reason := s.Last.Rejected[0].Reason; !strings.Contains(reason, "the label is unknown") || strings.Contains(strings.Join(changes, ""), "?") {
+		t.Errorf("got the changes %q and the dead letter %q", changes, reason)
 	}
 }
 

@@ -150,6 +150,8 @@ func (r *tableReader) format(kind batch.Kind, row image, into *[][]byte) change 
 		case at < 0, kind == batch.Delete && !r.keyless() && !slices.Contains(r.Rows.Key, i):
 		case slices.Contains(row.omitted, at):
 			err = errors.New("the value is missing from the binlog; set binlog_row_image = 'FULL' in all sessions")
+		case c.layout.readers[i].usesMaskedLabel(row.values[at]):
+			err = errMaskedLabel
 		case row.values[at] != nil:
 			from := len(c.room)
 			c.room, err = c.layout.readers[i].append(slices.Grow(c.room, 1), row.values[at]) // an empty string must not be nil

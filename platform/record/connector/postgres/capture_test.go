@@ -398,3 +398,19 @@ func readUntil(t *testing.T, f *databasetest.Follower, done func() bool) {
 		}
 	}
 }
+
+func TestASourceWithoutSnapshotsFailsAtARewrite(t *testing.T) {
+	s := postgrestest.Shared(t)
+	name := s.Table(t, "n bigint PRIMARY KEY, s text")
+	source := captureOf(t, CaptureConfig{Table: Name(name), Start: Latest})
+	f := databasetest.Follow(t, source, nil)
+	s.Exec(t, "INSERT INTO "+name+" VALUES (1, 'a')")
+	f.Take(1)
+	s.Exec(t, "ALTER TABLE "+name+" ALTER s TYPE text USING upper(s)")
+	if err := f.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := source.Open(t.Context(), connector.Split{ID: changesSplit}, f.Last.After); !errors.As(err, new(*connector.DataLost)) {
+		t.Errorf("got the error %v, want data_lost", err)
+	}
+}

@@ -41,8 +41,9 @@ func newDecoder(t *schema.Type, k *kind) *decoder {
 }
 
 var (
-	errArray = errors.New("is not a valid array")
-	errDeep  = errors.New("does not have the same number of dimensions as the column")
+	errArray  = errors.New("is not a valid array")
+	errBounds = errors.New("does not start at index 1, so its subscripts would change; declare the column as STRING")
+	errDeep   = errors.New("does not have the same number of dimensions as the column")
 )
 
 // Append decodes a value, which is nil for NULL. After an error, the caller cancels the row.
@@ -100,15 +101,10 @@ func (d *decoder) array(to *frame.ColumnBuilder, text []byte) error {
 	if d.items == nil {
 		return database.InvalidValue(text, errArray)
 	}
-	rest := text
-	if len(rest) > 0 && rest[0] == '[' { // explicit bounds: [2:3]={1,2}
-		at := bytes.IndexByte(rest, '=')
-		if at < 0 {
-			return database.InvalidValue(text, errArray)
-		}
-		rest = rest[at+1:]
+	if bytes.HasPrefix(text, []byte("[")) { // explicit bounds: [2:3]={1,2}
+		return database.InvalidValue(text, errBounds)
 	}
-	rest, err := d.list(to, rest)
+	rest, err := d.list(to, text)
 	if err == nil && len(rest) > 0 {
 		err = errArray
 	}

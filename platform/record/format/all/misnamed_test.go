@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-func TestMisnamedFieldsOfBinaryFormatsCauseAWarning(t *testing.T) {
+func TestMisnamedFieldsOfBinaryFormatsAreReported(t *testing.T) {
 	const proto = `syntax = "proto3"; message M { message O { int64 UserId = 1; } O o = 1; }`
 	for columns, want := range map[string]string{
 		"o:struct<user_id:int64?>?":               `column o.user_id is not read, because the writer's schema names the field "UserId"`,
@@ -20,15 +20,19 @@ func TestMisnamedFieldsOfBinaryFormatsCauseAWarning(t *testing.T) {
 	} {
 		for _, name := range []string{"avro", "parquet", "protobuf"} {
 			var got string
-			var err error
-			o := format.Options{Warn: func(warning string) { got, _, _ = strings.Cut(warning, ";") }}
-			if IsTable(name) {
-				_, err = tableWith(t, name, frame.NewBuilder(schema.MustParse("o:struct<UserId:int64?>?"))).Rows(schema.MustParse(columns), o, format.Place{})
-			} else {
-				o.Schema = proto
-				_, err = NewDecoder(name, schema.MustParse(columns), o)
+			open := func(o format.Options) (err error) {
+				if IsTable(name) {
+					_, err = tableWith(t, name, frame.NewBuilder(schema.MustParse("o:struct<UserId:int64?>?"))).Rows(schema.MustParse(columns), o, format.Place{})
+				} else {
+					o.Schema = proto
+					_, err = NewDecoder(name, schema.MustParse(columns), o)
+				}
+				return err
 			}
-			if err != nil || got != want {
+			if err := open(format.Options{CheckNames: true}); (err != nil) != (want != "") {
+				t.Errorf("%s as %s with check_names: got the error %v", name, columns, err)
+			}
+			if err := open(format.Options{Warn: func(warning string) { got, _, _ = strings.Cut(warning, ";") }}); err != nil || got != want {
 				t.Errorf("%s as %s: got %q and %v, want %q", name, columns, got, err, want)
 			}
 		}

@@ -16,7 +16,7 @@ type Decoder struct {
 	columns *schema.Schema
 	unit    format.Unit
 	exact   bool // see format.Options.ExactNumbers
-	warn    func(string)
+	names   format.NameCheck
 	key     bool  // see format.Options.RecordKey
 	reader  *Type // nil if columns are found by their names alone
 	plan    *plan // of the current schema
@@ -36,7 +36,7 @@ type planned struct {
 // NewDecoder returns a decoder for a schema's columns. Unframed records use the schema from the
 // options, or the one derived from the columns. Framed records identify their own schema.
 func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, error) {
-	d := &Decoder{columns: s, unit: o.TimeUnit, exact: o.ExactNumbers, warn: o.Warn, key: o.RecordKey, registry: o.Schemas}
+	d := &Decoder{columns: s, unit: o.TimeUnit, exact: o.ExactNumbers, names: o.NameCheck(), key: o.RecordKey, registry: o.Schemas}
 	d.frames = format.Reframer{Schemas: o.Schemas, Key: o.RecordKey}
 	text := o.Schema
 	if text == "" && !framed {
@@ -54,7 +54,7 @@ func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, erro
 			t = t.asKey(s)
 			t.keepUnknownSymbols()
 		}
-		if d.plan, err = newPlan(t, nil, s, o.TimeUnit, o.ExactNumbers, o.Warn); err != nil { // also if framed: the columns must fit the reader schema
+		if d.plan, err = newPlan(t, nil, s, o.TimeUnit, o.ExactNumbers, o.NameCheck()); err != nil { // also if framed: the columns must fit the reader schema
 			return nil, err
 		}
 		d.reader = t
@@ -159,7 +159,7 @@ func (d *Decoder) planOf(s format.Schema) (*plan, error) {
 	if d.key {
 		t = t.asKey(d.columns)
 	}
-	p, err := newPlan(t, d.reader, d.columns, d.unit, d.exact, d.warn)
+	p, err := newPlan(t, d.reader, d.columns, d.unit, d.exact, d.names)
 	if err != nil {
 		return nil, &format.Error{Reason: fmt.Sprintf("schema %d does not match the columns: %v", s.ID, err)}
 	}

@@ -73,8 +73,8 @@ type plan struct {
 }
 
 // newPlan resolves a writer schema against columns. The reader schema, which may be nil, supplies field aliases and defaults.
-func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit, exact bool, warn func(string)) (*plan, error) {
-	c := &planner{unit: unit, exact: exact, warn: warn}
+func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit, exact bool, names format.NameCheck) (*plan, error) {
+	c := &planner{unit: unit, exact: exact, names: names}
 	if writer.infersUnionRow() || reader.infersUnionRow() || isUnionRow(writer, reader, columns.Fields) {
 		n, err := c.topLevelUnion(writer, reader, columns.Fields)
 		return &plan{typ: writer, root: node{do: union, parts: []node{n}}}, err
@@ -94,7 +94,7 @@ func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit, exa
 type planner struct {
 	unit  format.Unit
 	exact bool
-	warn  func(string)
+	names format.NameCheck
 	steps int
 }
 
@@ -124,8 +124,7 @@ func (c *planner) fields(writer, reader *Type, columns []schema.Field, prefix st
 				by = wanted.Type
 			}
 			n, err = c.value(writer.Fields[at].Type, by, &column.Type, prefix+column.Name)
-		} else {
-			format.WarnIfMisnamed(c.warn, prefix, column.Name, columns, writer.fieldNames())
+		} else if err = c.names.Missing(prefix, column.Name, columns, writer.fieldNames()); err == nil {
 			n, err = c.missing(writer, wanted, &column.Type, prefix+column.Name)
 		}
 		if err != nil {

@@ -195,6 +195,11 @@ func (d *Decoder) name(o *object, k int) (int, error) {
 
 // absent gives null to the columns that the object at start had nothing for.
 func (d *Decoder) absent(o *object, base, start int) error {
+	if d.checkNames && o == d.root {
+		if err := d.checkEnvelope(base, start); err != nil {
+			return err
+		}
+	}
 	for i := range o.fields {
 		n := &o.fields[i]
 		if n.col.Len() != base {

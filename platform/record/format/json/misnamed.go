@@ -77,3 +77,27 @@ func (d *Decoder) checkName(o *object, column, start int) error {
 			Reason: fmt.Sprintf("is missing, but the record has the field %.80q; rename the column, or set check_names to false if the fields are unrelated", name)}
 	})
 }
+
+// checkEnvelope returns an error if the record that ends at the scanner has none of the columns, but an envelope with one of them.
+func (d *Decoder) checkEnvelope(base, start int) error {
+	var wrapped *node
+	for i := range d.root.fields {
+		n := &d.root.fields[i]
+		if n.col.Len() != base {
+			return nil
+		}
+		if wrapped == nil && n.suspect != nil && n.suspect.wraps {
+			wrapped = n
+		}
+	}
+	if wrapped == nil {
+		return nil
+	}
+	return new(Members).Each(d.src[start:d.pos], func(name, value []byte) error {
+		if string(name) != wrapped.suspect.field || !bytes.Contains(value, []byte(`"`+wrapped.path+`"`)) {
+			return nil
+		}
+		return &format.Error{Column: wrapped.path, Offset: start, Reason: fmt.Sprintf("is missing, but the record has it inside %q; "+
+			"declare %[1]s as a nested column, use the matching changelog format, or set check_names to false", name)}
+	})
+}

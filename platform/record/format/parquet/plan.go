@@ -69,7 +69,7 @@ type planner struct {
 	exact  bool                  // see format.Options.ExactNumbers
 	ids    map[*schema.Field]int // nil if fields are matched by name
 	index  *rangeIndex
-	warn   func(string)
+	names  format.NameCheck
 	leaves []*pq.Column // that have to be read
 }
 
@@ -91,7 +91,7 @@ func (p *planner) fields(of *pq.Column, columns []schema.Field, prefix string) (
 				names = append(names, f.Name())
 			}
 			if c.Type.Nullable {
-				format.WarnIfMisnamed(p.warn, prefix, c.Name, columns, names)
+				err = p.names.Missing(prefix, c.Name, columns, names)
 			} else {
 				err = typed.MissingField(path, names)
 			}

@@ -18,7 +18,7 @@ import (
 type Decoder struct {
 	columns *schema.Schema
 	unit    format.Unit
-	warn    func(string)
+	names   format.NameCheck
 	plan    *message
 	builder *batch.Builder // that plan is bound to
 
@@ -41,7 +41,7 @@ type planned struct {
 // NewDecoder returns a decoder for a schema's columns. Framed records identify their own message
 // type.
 func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, error) {
-	d := &Decoder{columns: s, unit: o.TimeUnit, warn: o.Warn, registry: o.Schemas, expected: o.Message}
+	d := &Decoder{columns: s, unit: o.TimeUnit, names: o.NameCheck(), registry: o.Schemas, expected: o.Message}
 	if framed {
 		d.plans, d.frames = map[string]planned{}, format.Reframer{Schemas: o.Schemas, Key: o.RecordKey}
 		var err error
@@ -54,7 +54,7 @@ func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, erro
 	if err != nil {
 		return nil, err
 	}
-	d.plan, err = planner{unit: o.TimeUnit, warn: o.Warn}.message(m, s.Fields, "")
+	d.plan, err = planner{unit: o.TimeUnit, names: o.NameCheck()}.message(m, s.Fields, "")
 	return d, err
 }
 
@@ -192,7 +192,7 @@ func (d *Decoder) planOf(s format.Schema, places []byte) (*message, error) {
 			return nil, fmt.Errorf("the record has the message type %s, expected %s", m.FullName(), d.expected)
 		}
 	}
-	p := planner{unit: d.unit, warn: d.warn}
+	p := planner{unit: d.unit, names: d.names}
 	if d.reader != nil && d.reader.Name() == m.Name() {
 		p.reader = d.reader
 	}

@@ -100,8 +100,8 @@ func (m *message) add(n protowire.Number, of node) {
 }
 
 type planner struct {
-	unit format.Unit
-	warn func(string)
+	unit  format.Unit
+	names format.NameCheck
 	// reader is the version of the message that the columns are named after. Without one, fields are matched by name.
 	reader protoreflect.MessageDescriptor
 	labels protoreflect.EnumDescriptor // the reader's version of a field's enum, or nil
@@ -120,7 +120,9 @@ func (p planner) message(d protoreflect.MessageDescriptor, columns []schema.Fiel
 				names = append(names, string(d.Fields().Get(i).Name()))
 			}
 			if c.Type.Nullable {
-				format.WarnIfMisnamed(p.warn, prefix, c.Name, columns, names)
+				if err := p.names.Missing(prefix, c.Name, columns, names); err != nil {
+					return nil, err
+				}
 				m.nodes = append(m.nodes, node{do: nowhere, child: i})
 				continue
 			}
