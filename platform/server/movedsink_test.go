@@ -27,9 +27,6 @@ func TestASinkAtAnEmptyServerRequiresABackfill(t *testing.T) {
 		e.untilPostgresRows(old, table, want...)
 	}
 
-	if _, err := e.apply(script(empty, ", 'delivery' = 'at-least-once'"), nil); err == nil || !strings.Contains(err.Error(), "has another address") {
-		t.Fatalf("a sink without marks: got the error %v", err)
-	}
 	if _, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(script(empty, ""))); err != nil {
 		t.Fatal(err)
 	}
@@ -41,4 +38,8 @@ func TestASinkAtAnEmptyServerRequiresABackfill(t *testing.T) {
 	backfill.Backfill = true
 	e.mustApply(backfill, nil)
 	e.untilPostgresRows(empty, table, "1 1", "2 1")
+
+	old.Exec(t, "TRUNCATE "+table)
+	e.mustApply(script(old, ", 'delivery' = 'at-least-once'"), nil) // without marks, the backfill is automatic
+	e.untilPostgresRows(old, table, "1 1", "2 1")
 }

@@ -134,7 +134,7 @@ func (s *Service) runningBackfill(c *comparison, r *weirv1.ApplyPipelineRequest)
 // rebuilt names the results that --backfill would correct.
 func (c *comparison) rebuilt() (names []string) {
 	for _, o := range c.outcomes {
-		affected := o.fate != continued || o.startsEmpty || o.incomplete || c.recomputesAll() || c.watermarkChanges(o.result)
+		affected := o.fate != continued || o.startsEmpty || o.incomplete || c.recomputesAll() || c.watermarkChanges(o.result) || o.changesServer()
 		if affected && (o.maintained || o.topic() != "" || o.startsEmpty) {
 			names = append(names, o.name)
 		}
