@@ -22,7 +22,7 @@ const (
 	plainColumns = "(<columns>) WITH ("
 	keyedColumns = "(<columns>, PRIMARY KEY (id) NOT ENFORCED) WITH ("
 	sinkColumns  = "(k INT, n BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH ("
-	upsertKafka  = ", n BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'upsert-kafka', 'brokers' = '<host>:9092', 'topic' = '<destination>', 'value.format' = 'json', "
+	upsertKafka  = ", n BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'upsert-kafka', 'brokers' = '<host>:9092,host3:9092', 'topic' = '<destination>', 'value.format' = 'json', "
 	avroRecord   = `{"type":"record","name":"R",<doc>"fields":[`
 	avroID       = `{"name":"id","type":"int"}`
 	avroY        = `{"name":"y","type":"int"}`
