@@ -2,7 +2,8 @@ package operator
 
 import "github.com/weirstream/weir/platform/record/batch"
 
-const overdueReason = "the row arrived after its partition or source had been considered idle, and its results were already final; " +
+// OverdueReason is the reason in the dead letter of an overdue row.
+const OverdueReason = "the row arrived after its partition or source had been considered idle, and its results were already final; " +
 	"backfill the pipeline to include it, or set the idle timeout to 0 to wait for such rows"
 
 // NoteOverdue records the event time of an overdue row. Such a row is in order in its split, but the watermark may have passed it
@@ -30,7 +31,7 @@ func (t *WatermarkTracker) Overdue() (int64, bool) {
 // the others.
 func (c *Context) DropLate(b *batch.Batch, row int) error {
 	if latest, ok := c.Watermarks.Overdue(); ok && b.Time(row) <= latest {
-		return c.Refuse(overdueReason, b, row)
+		return c.Refuse(OverdueReason, b, row)
 	}
 	c.Meter.LateRecords.Add(1)
 	return nil

@@ -250,7 +250,8 @@ func (a *awaiter) advance() error {
 	if w.Time = max(w.Time, a.output.Time); w == a.output {
 		return nil
 	}
-	a.output, a.current.passed = w, w.Time
+	a.output = w
+	a.current.pass(w.Time)
 	return a.ctx.Output.Watermark(w)
 }
 

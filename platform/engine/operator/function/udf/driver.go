@@ -58,7 +58,7 @@ func (d *driver) Watermark(in int, w element.Watermark) error {
 		}
 	}
 	for _, r := range d.runners {
-		r.passed = merged.Time
+		r.pass(merged.Time)
 	}
 	return d.ctx.Output.Watermark(merged)
 }

@@ -29,6 +29,7 @@ func (f *firingCauses) open(r *runner) {
 func (r *runner) addFiring(f *state.Firing) bool {
 	known := r.timed.toOwn(&f.Timer)
 	if known {
+		r.noteFired(f)
 		r.firing.due = append(r.firing.due, *f)
 	}
 	return known

@@ -71,7 +71,8 @@ func (d *driver) handOver() handover {
 func (d *driver) takeOver(h handover) {
 	d.merger, d.before = h.merger, h.usage
 	for _, r := range d.runners {
-		r.call.Watermark, r.passed = h.watermark, h.passed
+		r.call.Watermark = h.watermark
+		r.pass(h.passed)
 	}
 	d.ctx.Meter.Canary.Store(d.canaryMeter)
 }

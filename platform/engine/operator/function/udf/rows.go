@@ -68,13 +68,17 @@ func fits(have, want schema.Type) bool {
 	return have.Equal(&want)
 }
 
-// encodeKeys encodes the keys of a batch in the input's keyer, and rejects the rows whose keys are too large. It takes over
+// encodeKeys encodes the keys of a batch in the input's keyer, and rejects the rows that are overdue or whose keys are too large. It takes over
 // the reference to b, and returns the remaining rows.
 func (r *runner) encodeKeys(in int, b *batch.Batch) (*batch.Batch, error) {
 	if r.sig.Key == nil {
 		return b, nil
 	}
-	return r.inputs[in].keyer.EncodeFitting(b, r.refuseKey)
+	b, err := r.inputs[in].keyer.EncodeFitting(b, r.refuseKey)
+	if err != nil {
+		return nil, err
+	}
+	return r.rejectOverdue(in, b)
 }
 
 // process calls the function for the rows of a batch, which it releases.

@@ -77,6 +77,7 @@ type runner struct {
 	clock int64 // the processing time of the next calls
 	// journaled is the entropy of the handler that the next calls run. It is empty if they are never replayed.
 	journaled wasmhost.Entropy
+	fired     firedTimers
 	passed    int64 // the last watermark that was emitted; output at or before it is late
 	canary    bool  // failures are attributed to a canary
 
@@ -136,7 +137,7 @@ func newRunner(s setup) (*runner, error) {
 func newPartRunner(s setup, p part) (*runner, error) {
 	ctx := s.ctx
 	r := &runner{
-		setup: s, sig: p.sig, encoders: make([]frame.Encoder, len(p.sig.Outputs)), passed: element.MinTime,
+		setup: s, sig: p.sig, encoders: make([]frame.Encoder, len(p.sig.Outputs)), passed: element.MinTime, fired: firedTimers{earlier: element.MinTime},
 		sizer: sizer{rowsPerCall: firstRows, leastRows: MinRowsPerCall},
 		// These seeds are for the SDKs' own generators, which are not cryptographic.
 		rng: rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), uint64(ctx.Task))),
