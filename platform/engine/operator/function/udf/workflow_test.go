@@ -118,7 +118,7 @@ func TestWorkflowSteps(t *testing.T) {
 				signal("a", "1"), signal("a", "2"), signal("a", "3"), commands("a", "sleep 200h;signal;signal"), wait(199 * time.Hour), wait(time.Hour),
 				wait(workflow.SignalRetention), commands("a", "signal 0s"),
 			},
-			[]string{"a: sleep", "a: signal 1", "a: signal 2", "a: signal signal test/signal: timed out"},
+			[]string{"a: sleep", "a: signal 1", "a: signal 2", expiredSignal, "a: signal signal test/signal: timed out"},
 		},
 		"the largest value": {
 			[]stageInput{commands("a", "must"), commands("a", "signal "+large[7:]), signal("a", large), signal("a", "go")},

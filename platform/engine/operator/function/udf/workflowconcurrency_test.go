@@ -15,6 +15,8 @@ import (
 	"github.com/weirstream/weir/platform/record/functions"
 )
 
+const expiredSignal = "script rejected: no handler has awaited the signal for seven days"
+
 // stepWithKills does the next piece of work twice: the stage is killed before its checkpoint, and then after it.
 func (s *stage) stepWithKills() (more bool) {
 	for _, commits := range []bool{false, true} {
@@ -67,7 +69,11 @@ func randomBranches(r *rand.Rand) (program string, inputs []stageInput, want []s
 		}
 		want = append(want, branchModel(b, parts[b], signals, cancel)...)
 	}
+	unread := len(signals)
 	for _, report := range want {
+		if !strings.Contains(report, " @") && !strings.Contains(report, "canceled") {
+			unread--
+		}
 		at, _ := strconv.Atoi(report[strings.IndexByte(report, '@')+1:])
 		times = append(times, at)
 	}
@@ -84,6 +90,7 @@ func randomBranches(r *rand.Rand) (program string, inputs []stageInput, want []s
 			inputs = append(inputs, signal("a", fmt.Sprint(at)))
 		}
 	}
+	want = append(want, slices.Repeat([]string{expiredSignal}, unread)...)
 	return program, append(inputs, wait(workflow.SignalRetention)), append(want, "a: "+command)
 }
 

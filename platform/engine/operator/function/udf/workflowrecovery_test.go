@@ -114,7 +114,9 @@ func checkSagas(t *testing.T, sagas map[string]string, reports []string, server 
 	t.Helper()
 	server.Lock()
 	defer server.Unlock()
-	outcomes := slices.DeleteFunc(reports, func(r string) bool { return strings.HasPrefix(r, "script rejected: invalid signal") })
+	outcomes := slices.DeleteFunc(reports, func(r string) bool {
+		return r == expiredSignal || strings.HasPrefix(r, "script rejected: invalid signal")
+	})
 	if len(outcomes) != len(sagas) || slices.ContainsFunc(outcomes, func(r string) bool {
 		return !strings.HasSuffix(r, ": saga") && !strings.HasPrefix(r, "script rejected: "+functions.CanceledReason)
 	}) {

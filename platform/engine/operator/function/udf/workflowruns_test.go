@@ -21,6 +21,7 @@ func (s *stage) reportReply(b *batch.Batch, row int) {
 }
 
 func TestRunsSurviveAKillAtEveryStep(t *testing.T) {
+	const unreceived = "script rejected: the workflow has ended without receiving the signal"
 	type command = functions.RunCommand
 	start := func(text string, c command) stageInput {
 		c.Typename = functions.TextTypename
@@ -67,7 +68,7 @@ func TestRunsSurviveAKillAtEveryStep(t *testing.T) {
 		},
 		"a signal does not reach the next run": {
 			[]stageInput{signal("a", "unused"), start("say 1", command{}), signal("a", "late"), start("signal 0s", command{Key: "2", Reuse: true})},
-			[]string{"a: say 1", done, "a: signal signal test/signal: timed out", done},
+			[]string{"a: say 1", done, unreceived, unreceived, "a: signal signal test/signal: timed out", done},
 		},
 		"a termination cancels the children": {
 			[]stageInput{start("call b signal", command{}), control("a", functions.TerminateCommand)},

@@ -16,6 +16,7 @@ const (
 	MaxBufferedSignals = 100_000
 	MaxSignalBytes     = 256 << 20
 	// SignalRetention is how long signals stay buffered at an address without a suspended handler or further signals.
+	// They then become dead letters.
 	SignalRetention = 7 * 24 * time.Hour
 )
 

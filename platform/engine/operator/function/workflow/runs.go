@@ -54,7 +54,7 @@ func (a address) storeRun(r *functions.Run) error {
 	return a.putRecord(stateInbox, runRecord, encodeCompact(r))
 }
 
-// deleteRun also discards the signals that came too late for the run, unless another handler can still await them.
+// deleteRun also rejects the signals that came too late for the run, unless another handler can still await them.
 func (a address) deleteRun(r *functions.Run) error {
 	a.moveTimer(timerRun, &r.Due, 0)
 	for _, name := range []string{runRecord, resultRecord, historyRecord} {
@@ -63,7 +63,7 @@ func (a address) deleteRun(r *functions.Run) error {
 	if h, err := a.loadHandler(); err != nil || h != nil {
 		return err
 	}
-	return a.discardSignals()
+	return a.rejectBufferedSignals("the workflow has ended without receiving the signal")
 }
 
 // command starts a run or delivers a signal, unless it repeats an earlier command. h can be nil.

@@ -124,23 +124,31 @@ func (a address) renewSignals() error {
 	return a.storeSize(signals, size)
 }
 
-// expireSignals discards the signals of an address without a suspended handler, unless a start is scheduled.
+// expireSignals rejects the signals of an address without a suspended handler, unless a start is scheduled.
 func (a address) expireSignals() error {
 	if r, err := a.loadRun(); err != nil || r != nil && !r.Ended() {
 		return cmp.Or(err, a.renewSignals())
 	}
-	return a.discardSignals()
+	return a.rejectBufferedSignals("no handler has awaited the signal for seven days")
 }
 
-func (a address) discardSignals() error {
+// rejectBufferedSignals turns the buffered signals into dead letters.
+func (a address) rejectBufferedSignals(reason string) error {
 	size, err := a.loadSize(signals)
-	if size.Messages == 0 {
+	if err != nil || size.Messages == 0 {
 		return err
 	}
 	a.moveTimer(timerSignals, &size.Expires, 0)
-	a.w.ctx.Log.Warn("discarding signals that were never consumed by a handler", "address", a.name().String(), "signals", size.Messages)
-	for name := signals.name; name != ""; name = a.firstRecord([]byte(signals.name)) {
+	a.deleteRecord(stateInbox, signals.name)
+	for name := a.firstRecord([]byte(signals.name)); name != ""; name = a.firstRecord([]byte(signals.name)) {
+		m, err := a.decodeStoredMessage(a.getRecord(stateInbox, name))
+		if err == nil {
+			err = a.reject(m, reason, true)
+		}
+		if err != nil {
+			return err
+		}
 		a.deleteRecord(stateInbox, name)
 	}
-	return err
+	return nil
 }
