@@ -86,7 +86,8 @@ func (s *Start) broadcastLoaders() map[string]bool {
 	if s.Ephemeral && !s.Bounded {
 		return nil // neither a barrier nor the end of the input would end the wait
 	}
-	return registry.BroadcastLoaders(s.Graph, func(id string) bool { return s.Manifest != nil && len(itemsOf(s.Manifest, id)) > 0 })
+	loaders, _ := registry.BroadcastLoaders(s.Graph, func(id string) bool { return s.Manifest != nil && len(itemsOf(s.Manifest, id)) > 0 })
+	return loaders
 }
 
 // orphaned refuses a graph without a sink whose output of the checkpoint is

@@ -87,6 +87,9 @@ func makePlan(meter *budget.Meter, f *pipelinespec.Pipeline, w World, scale Scal
 	}
 	if len(problems) == 0 {
 		plan.Graph = twophase.Split(plan.Graph)
+		if problems = l.checkBroadcastSources(plan.Graph); problems != nil {
+			return nil, problems
+		}
 	}
 	return plan, problems
 }

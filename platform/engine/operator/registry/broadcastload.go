@@ -11,8 +11,8 @@ import (
 // function's broadcast state and are not restored, or belong to a stage that feeds such an operator.
 //
 // A stage that also feeds the waiting inputs of a function would be stopped by their backpressure before it has read its
-// backlog. Broadcast state that depends on such a stage is therefore omitted.
-func BroadcastLoaders(g *jobgraph.Graph, restored func(id string) bool) map[string]bool {
+// backlog. The operators whose broadcast state depends on such a stage are therefore returned as blocked.
+func BroadcastLoaders(g *jobgraph.Graph, restored func(id string) bool) (loaders map[string]bool, blocked []string) {
 	var changes []jobgraph.Edge // from the operators that keep broadcast state to their functions
 	var waiting []jobgraph.StageID
 	for _, e := range g.Edges {
@@ -26,10 +26,11 @@ func BroadcastLoaders(g *jobgraph.Graph, restored func(id string) bool) map[stri
 			}
 		}
 	}
-	loaders := map[string]bool{}
+	loaders = map[string]bool{}
 	for _, e := range changes {
 		stages := addUpstream(nil, g, e.From)
 		if slices.ContainsFunc(stages, func(s jobgraph.StageID) bool { return slices.Contains(waiting, s) }) {
+			blocked = append(blocked, g.Stages[e.From].Operators[e.Operator].ID)
 			continue
 		}
 		for stage, o := range g.Operators() {
@@ -38,7 +39,7 @@ func BroadcastLoaders(g *jobgraph.Graph, restored func(id string) bool) map[stri
 			}
 		}
 	}
-	return loaders
+	return loaders, blocked
 }
 
 // addUpstream adds a stage and all stages that feed it to a set.

@@ -21,8 +21,9 @@ func TestBroadcastLoaders(t *testing.T) {
 		for i, id := range []string{"rules", "payments", "keeper", "judge"} {
 			g.Stages = append(g.Stages, jobgraph.Stage{ID: jobgraph.StageID(i), Operators: []jobgraph.Operator{{ID: id}}})
 		}
-		if got := slices.Sorted(maps.Keys(BroadcastLoaders(g, func(string) bool { return c.restored }))); !slices.Equal(got, c.want) {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		loaders, blocked := BroadcastLoaders(g, func(string) bool { return c.restored })
+		if got := slices.Sorted(maps.Keys(loaders)); !slices.Equal(got, c.want) || (blocked != nil) != (name == "one source") {
+			t.Errorf("%s: got %v and the blocked operators %v, want %v", name, got, blocked, c.want)
 		}
 	}
 }
