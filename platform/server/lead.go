@@ -75,6 +75,7 @@ func (s *process) lead(ctx, running context.Context) error {
 	}
 	recovered := s.node.View()
 	s.followCatalogInNATS(running)
+	s.watchOutputClaims(running)
 	s.tasks.Go(func() { s.watchStorage(running) })
 	s.tasks.Go(func() { sleepers.Run(running) })
 	deciding, rest := context.WithCancel(running)

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// originStream contains the newest claim of each cluster in the NATS account.
+	// originStream contains the newest claim of each cluster in the NATS account, and of each pipeline; see admitOutput.
 	originStream = "WEIR+origins"
 	// originStreamBytes limits the stream if the account requires a limit.
 	originStreamBytes = 1 << 20
@@ -99,18 +99,24 @@ func (r *originRegistry) createStream(ctx context.Context) error {
 }
 
 func (r *originRegistry) Running(ctx context.Context, run string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, runningTimeout)
-	defer cancel()
-	replies, err := r.conn.SubscribeSync(runningPrefix + "reply." + rand.Text())
-	if err != nil {
-		return false, err
-	}
-	defer replies.Unsubscribe() //nolint:errcheck // it fails only if the connection is closed
-	if err = r.conn.PublishRequest(runningPrefix+run, replies.Subject, nil); err == nil {
-		_, err = replies.NextMsgWithContext(ctx)
-	}
+	_, err := requestRunning(ctx, r.conn, runningPrefix+run, nil)
 	if errors.Is(err, nats.ErrNoResponders) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// requestRunning sends a request to a subject below runningPrefix.
+func requestRunning(ctx context.Context, conn *nats.Conn, subject string, data []byte) (*nats.Msg, error) {
+	ctx, cancel := context.WithTimeout(ctx, runningTimeout)
+	defer cancel()
+	replies, err := conn.SubscribeSync(runningPrefix + "reply." + rand.Text())
+	if err != nil {
+		return nil, err
+	}
+	defer replies.Unsubscribe() //nolint:errcheck // it fails only if the connection is closed
+	if err := conn.PublishRequest(subject, replies.Subject, data); err != nil {
+		return nil, err
+	}
+	return replies.NextMsgWithContext(ctx)
 }

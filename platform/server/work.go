@@ -95,7 +95,7 @@ func (s *process) ofCluster(w http.ResponseWriter, r *http.Request) bool {
 
 // engage makes the worker's parts, before the port opens by which others reach them.
 func (s *process) engage() {
-	o := agent.Options{WorkerID: s.options.WorkerID, Blobs: s.blobs, Manifests: &s.manifests, Log: s.log(), Quotas: &s.quotas, Memory: s.memory, Reachable: s.conn.FlushWithContext}
+	o := agent.Options{WorkerID: s.options.WorkerID, Blobs: s.blobs, Manifests: &s.manifests, Log: s.log(), Quotas: &s.quotas, Memory: s.memory, Reachable: s.conn.FlushWithContext, Admit: s.admitOutput}
 	if s.cache != nil {
 		o.Damaged = s.cache.Forget // the store may have it whole
 		o.Warm, o.CacheBytes = s.cache.Warm, s.cache.MaxBytes

@@ -39,6 +39,8 @@ type Options struct {
 	CacheBytes func() int64
 	// Reachable says whether what tasks read and write answers; nil: it always does.
 	Reachable func(context.Context) error
+	// Admit returns an error if an attempt of a pipeline must not start. It can be nil.
+	Admit func(context.Context, *catalog.Pipeline, *jobgraph.Graph) error
 }
 
 // Leader takes what happened; a cluster.Session is one.

@@ -35,6 +35,9 @@ func (a *Agent) start(ctx context.Context, w *wish) {
 	delete(a.stuck, p.UID) // discard the previous attempt's unwritten checkpoint
 	a.mu.Unlock()
 	s, err := a.spec(ctx, w)
+	if err == nil && a.options.Admit != nil {
+		err = a.options.Admit(ctx, p, s.Graph)
+	}
 	if err == nil {
 		err = failpoint.Hit(failpoint.AttemptStarting)
 	}
