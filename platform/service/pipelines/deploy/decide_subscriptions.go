@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -49,19 +50,28 @@ func (s *Service) checkSubscriptions(ctx context.Context, p *plan) (warnings, er
 			readers[r.Name] = "pipeline " + other.Name
 		}
 	}
-	return claimSubscriptions(own, readers)
+	var before []subscriber
+	if p.oldGraph != nil {
+		before = subscribersOf(p.oldGraph)
+	}
+	return claimSubscriptions(own, before, readers)
 }
 
-// claimSubscriptions rejects a second reader of an exclusive subscription, and warns about one of a shared subscription.
-// Readers maps the names of subscriptions to their current readers.
-func claimSubscriptions(own []subscriber, readers map[string]string) (found warnings, err error) {
-	for _, r := range own {
+// claimSubscriptions rejects a second reader of an exclusive subscription, and a new second reader of any subscription within one
+// pipeline. It warns about other shared subscriptions, because pipelines can divide a queue on purpose. Readers maps the names of
+// subscriptions to their current readers.
+func claimSubscriptions(own, before []subscriber, readers map[string]string) (found warnings, err error) {
+	for i, r := range own {
+		twin := slices.IndexFunc(own[:i], func(earlier subscriber) bool { return earlier.Name == r.Name })
 		switch other := readers[r.Name]; {
 		case other == "":
 			readers[r.Name] = "source " + r.source
 		case r.Exclusive:
 			return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "source %s and %s both use %s, so they would disconnect each other and lose messages", r.source, other, r.Name),
 				"use a different client ID for each source, or remove the option; a table with an OPTIONS hint is a separate source")
+		case twin >= 0 && (!slices.Contains(before, r) || !slices.Contains(before, own[twin])):
+			return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "sources %s and %s both read %s, so each would receive only some of the messages", own[twin].source, r.source, r.Name),
+				"read one source in both queries, or use a separate queue or subscription for each; a table with an OPTIONS hint is a separate source")
 		default:
 			found.add("if both require all messages, use a separate queue or subscription for each",
 				"source %s and %s both read %s, so each receives only some of the messages", r.source, other, r.Name)

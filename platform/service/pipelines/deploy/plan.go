@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -109,8 +110,9 @@ func (s *Service) checkSubmission(ctx context.Context, p *plan) error {
 	retention := s.RetentionWarnings(state, pipelines.GraphUses(p.Graph).Reads, p.File.Checkpoint.Interval)
 	results := resultsOf(p.Graph)
 	shared, err := p.checkSharedKeys(results)
-	p.Warnings = slices.Concat(p.Warnings, p.tolerated, retention, shared, topicLoopWarnings(results))
-	return err
+	loops, loopErr := p.rejectNew(results, topicLoops)
+	p.Warnings = slices.Concat(p.Warnings, p.tolerated, retention, shared, loops)
+	return cmp.Or(err, loopErr)
 }
 
 // adapt carries over from the baseline's graph what the text does not determine.

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines"
 )
 
-// topicLoopWarnings warns if the topic pattern of a Kafka source matches a topic to which its rows are written.
-func topicLoopWarnings(results []*result) (found warnings) {
+// topicLoops returns the Kafka sources whose topic pattern matches a topic to which their rows are written.
+func topicLoops(results []*result) (found warnings) {
 	for _, r := range results {
 		to := lineage.ConnectorOf(r.Operator)
 		topic, _ := to.Options["topic"].(string)
@@ -22,7 +22,7 @@ func topicLoopWarnings(results []*result) (found warnings) {
 				continue
 			}
 			if matches, _ := regexp.MatchString("^(?:"+pattern+")$", topic); matches { // the planner has validated the pattern
-				found.add("narrow the pattern, or write to another topic",
+				found.add("narrow the pattern, list the topics, or write to another topic",
 					"%s writes to topic %s, which matches the source's topic pattern %q, so the pipeline reads its own output", r.name, topic, pattern)
 			}
 		}
@@ -42,11 +42,20 @@ func sharedKeys(results []*result) (found warnings) {
 	return found
 }
 
-// checkSharedKeys rejects such sinks, unless the user accepts them or the pipeline already has them.
-func (p *plan) checkSharedKeys(results []*result) (warnings, error) {
-	found := sharedKeys(results)
-	if before := cmp.Or(p.oldGraph, p.replaced); len(found) > 0 && !p.File.Inexact && (before == nil || len(found) > len(sharedKeys(resultsOf(before)))) {
+// rejectNew rejects the problems that find reports for the plan's results, unless the pipeline already has as many. It returns
+// them as warnings otherwise.
+func (p *plan) rejectNew(results []*result, find func([]*result) warnings) (warnings, error) {
+	found := find(results)
+	if before := cmp.Or(p.oldGraph, p.replaced); len(found) > 0 && (before == nil || len(found) > len(find(resultsOf(before)))) {
 		return nil, &pipelines.ProblemsError{Pipeline: p.name(), Problems: found}
 	}
 	return found, nil
+}
+
+// checkSharedKeys rejects new pairs of sharedKeys, unless the user accepts them.
+func (p *plan) checkSharedKeys(results []*result) (warnings, error) {
+	if p.File.Inexact {
+		return sharedKeys(results), nil
+	}
+	return p.rejectNew(results, sharedKeys)
 }

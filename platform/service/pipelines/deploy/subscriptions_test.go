@@ -15,8 +15,8 @@ func TestSourcesThatShareASubscription(t *testing.T) {
 		{"mqtt", `"url":"mqtt://b","topic":"x","client_id":"c"`, `"url":"mqtt://b","topic":"x","client_id":"d"`, ""},
 		{"mqtt", `"url":"mqtt://b","topic":"x","client_id":"c"`, `"url":"mqtt://other","topic":"x","client_id":"c"`, ""},
 		{"mqtt", `"url":"mqtt://b","topic":"x"`, `"url":"mqtt://b","topic":"x"`, ""},
-		{"mqtt", `"url":"mqtt://b","topic":"$share/g/x"`, `"url":"mqtt://b","topic":"$share/g/x"`, "only some of the messages"},
-		{"rabbitmq", `"url":"amqp://b","queue":"q"`, `"url":"amqp://b:5672/","queue":"q"`, "only some of the messages"},
+		{"mqtt", `"url":"mqtt://b","topic":"$share/g/x"`, `"url":"mqtt://b","topic":"$share/g/x"`, "would receive only some"},
+		{"rabbitmq", `"url":"amqp://b","queue":"q"`, `"url":"amqp://b:5672/","queue":"q"`, "would receive only some"},
 		{"rabbitmq", `"url":"amqp://b","queue":"q"`, `"url":"amqp://b/v","queue":"q"`, ""},
 	} {
 		var stage jobgraph.Stage
@@ -24,7 +24,7 @@ func TestSourcesThatShareASubscription(t *testing.T) {
 			stage.Operators = append(stage.Operators, jobgraph.Operator{ID: fmt.Sprint("s", i), Kind: source.Kind, Config: fmt.Appendf(nil, `{"connector":%q,"options":{%s}}`, c.kind, options)})
 		}
 		got := ""
-		if found, err := claimSubscriptions(subscribersOf(&jobgraph.Graph{Stages: []jobgraph.Stage{stage}}), map[string]string{}); err != nil {
+		if found, err := claimSubscriptions(subscribersOf(&jobgraph.Graph{Stages: []jobgraph.Stage{stage}}), nil, map[string]string{}); err != nil {
 			got = err.Error()
 		} else if len(found) > 0 {
 			got = found[0].Message
