@@ -40,3 +40,7 @@ func (s *process) describeTopic(ctx context.Context, namespace string, options j
 func (s *process) checkDestination(ctx context.Context, namespace string, sink *jobgraph.Operator) error {
 	return s.trials().CheckDestination(ctx, namespace, sink)
 }
+
+func (s *process) countPending(ctx context.Context, p *catalog.Pipeline, sink *jobgraph.Operator) (int, error) {
+	return s.trials().CountPending(ctx, p, sink)
+}

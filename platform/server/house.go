@@ -20,6 +20,9 @@ const sweepEvery = 10 * time.Second
 // definitionsEvery is how often graphs and pipeline files are looked through.
 const definitionsEvery = 10 * time.Minute
 
+// trimMessagesEvery is how often old function messages are deleted.
+const trimMessagesEvery = time.Hour
+
 // keepHouse deletes what is not needed any more, while this node leads. recovered is the catalog before this process has
 // committed a checkpoint or served a reader.
 func (s *process) keepHouse(ctx context.Context, recovered *catalog.State) {
@@ -29,6 +32,7 @@ func (s *process) keepHouse(ctx context.Context, recovered *catalog.State) {
 	left := leftovers{server: s, clock: s.options.Clock}
 	var clean *catalog.State // nothing was left to do behind this one
 	var looked time.Time     // when definitions were swept last
+	var trimmed time.Time    // when function messages were trimmed last
 	led := s.node.Leads()    // then the start has done what a new leader does
 	if led && s.verifyStore(ctx) == nil {
 		s.sweepPipelines(ctx, recovered, swept) // a server in a crash loop never reaches the first tick
@@ -57,6 +61,12 @@ func (s *process) keepHouse(ctx context.Context, recovered *catalog.State) {
 		}
 		if s.renewClaim(ctx, claimTimeout); s.foreignStore() != nil {
 			continue
+		}
+		if now := s.options.Clock(); now.Sub(trimmed) >= trimMessagesEvery {
+			trimmed = now
+			if err := s.pipelines.TrimMessages(ctx); err != nil && !errors.Is(err, context.Canceled) {
+				s.log().Warn("cannot delete old function messages; the deletion will be retried", "error", err)
+			}
 		}
 		// Definitions are named by their content, so another cluster in the same store can use the same ones.
 		if now := s.options.Clock(); left.exclusive && now.Sub(looked) >= definitionsEvery {

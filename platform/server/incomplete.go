@@ -46,7 +46,7 @@ func (s *process) incompleteMetrics(ctx context.Context) map[string][]metrics.In
 	for p, r := range s.incompleteResults(ctx) {
 		causes := map[string]uint64{
 			"dead_letters": r.GetDeadLetters(), "late_rows": r.GetLateRows(), "input_gaps": r.GetInputGaps(), "skipped_messages": r.GetSkippedMessages(),
-			"not_backfilled": 0, "diverged": 0,
+			"not_backfilled": 0, "diverged": 0, "incomplete_inputs": uint64(len(r.GetIncompleteInputs())),
 		}
 		if r.GetDiverged() {
 			causes["diverged"] = 1

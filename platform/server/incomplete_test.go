@@ -312,3 +312,34 @@ func TestSkippedInputIsReportedUntilItIsAcknowledged(t *testing.T) {
 		r.expect("")
 	}
 }
+
+func TestTheMarkCrossesTopicsAndViews(t *testing.T) {
+	t.Parallel()
+	r := startIncompleteRig(t)
+	table := func(name string) string {
+		return "CREATE TABLE " + name + " (n INT) WITH ('connector' = 'topic', 'topic' = '" + name + "', 'format' = 'json');"
+	}
+	apply := func(name, statements string) {
+		r.check(r.pipelines.ApplyPipeline(r.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{
+			File: "SET 'pipeline.name' = '" + name + "'; SET 'execution.checkpointing.interval' = '50 ms';" + statements})))
+	}
+	for _, topic := range []string{"first", "second", "clean"} {
+		r.cli("topic", "create", topic)
+	}
+	apply("writer", table("events")+table("first")+"INSERT INTO first SELECT n FROM events;")
+	apply("relay", table("first")+table("second")+"INSERT INTO second SELECT n FROM first;")
+	apply("p", table("second")+table("clean")+"CREATE MATERIALIZED VIEW total AS SELECT SUM(n) AS n FROM second; CREATE MATERIALIZED VIEW intact AS SELECT SUM(n) AS n FROM clean;")
+	r.publish("events", 0, `{"n":"one"}`)
+	r.publish("events", 0, `{"n":2}`)
+	r.until("SELECT n FROM total", []string{"[2]"})
+	r.await("total=0/0/0")
+	const want = "view total is incomplete: its input topic second depends on pipeline writer (sink first is incomplete: 1 dead letter)"
+	if out := r.cli("sql", "-e", "SELECT n FROM total"); !strings.Contains(out, want) {
+		t.Errorf("the query prints %q, want %q", out, want)
+	}
+	if out := r.cli("sql", "-e", "SELECT n FROM second"); !strings.Contains(out, "topic second depends on pipeline writer") {
+		t.Errorf("the query of the topic prints %q", out)
+	}
+	r.cli("deadletter", "delete", "writer", "--up-to", "999999999")
+	r.await("")
+}

@@ -82,3 +82,42 @@ func TestPendingRowsEndWithTheErrorPolicy(t *testing.T) {
 		})
 	}
 }
+
+func TestPendingRowsAreDiscardedOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	db := postgresForCDC(t)
+	e := startEditing(t, "events")
+	parent := db.Table(t, "id INT PRIMARY KEY")
+	child, other := db.Table(t, "id INT PRIMARY KEY REFERENCES "+parent), db.Table(t, "id INT")
+	const events = "CREATE TABLE events (id INT) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');"
+	script := func(options string, tables ...string) *weirv1.ApplyPipelineRequest {
+		file := editingSettings + e.postgresCatalog(db, options) + events
+		for _, table := range tables {
+			file += "INSERT INTO c.public." + table + " SELECT id FROM events;"
+		}
+		return &weirv1.ApplyPipelineRequest{File: file}
+	}
+	e.mustApply(script("", child, other), nil)
+	e.publish("events", 0, `{"id":1}`)
+	e.publish("events", 0, `{"id":2}`)
+	e.untilPostgresRows(db, other, "1", "2")
+
+	for name, r := range map[string]*weirv1.ApplyPipelineRequest{
+		"remove the sink": script("", other), "change checkpoint_table": script(", 'checkpoint_table' = '"+other+"_marks'", child, other),
+	} {
+		if _, err := e.apply(r, nil); err == nil || !strings.Contains(err.Error(), "2 pending rows of sink") {
+			t.Fatalf("%s: %v", name, err)
+		}
+	}
+	e.mustApply(script(", 'conflict_timeout' = '2h'", child, other), nil)
+	expectFailure(t, e.url, "2 pending rows of sink", "pipeline", "delete", "p")
+	db.Exec(t, "INSERT INTO "+parent+" VALUES (1)")
+	e.untilPostgresRows(db, child, "1")
+	expectFailure(t, e.url, "1 pending row of sink", "pipeline", "delete", "p")
+	accepted := script("", other)
+	accepted.AllowDroppedState = true
+	e.mustApply(accepted, nil)
+	if _, stderr, exit := weir(t, e.url, "pipeline", "delete", "p"); exit != 0 {
+		t.Errorf("deleting a pipeline without pending rows: %s", stderr)
+	}
+}

@@ -33,9 +33,12 @@ func (s *process) services() error {
 			return pipelines.Report{ID: r.ID, Took: r.Took, SizeBytes: r.SizeBytes, TotalBytes: r.TotalBytes, NoOmissions: r.NoOmissions}, ok
 		},
 		Memory: s.memory, QueryBytes: s.options.QueryBytes,
-		CheckDestination: s.checkDestination,
-		Interrupt:        func(uid string) { s.controller.Tell(scheduler.InterruptRequested{UID: uid}) },
-		OpenSource:       s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker),
+		CheckDestination: s.checkDestination, CountPending: s.countPending,
+		UnfinishedWorkflows: func(ctx context.Context, p *catalog.Pipeline) (string, error) {
+			return s.census.Reader.Unfinished(ctx, p)
+		},
+		Interrupt:  func(uid string) { s.controller.Tell(scheduler.InterruptRequested{UID: uid}) },
+		OpenSource: s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker),
 		Workflows: s.census.Of,
 		Stuck:     s.stuckText, LogTrouble: s.natsTrouble, Release: s.release, Deleted: s.forget, Warnings: s.warnings, Interval: s.checkpointInterval(), Letters: s.options.letters(), Patience: s.options.patience, Clock: s.options.Clock, Log: s.log(),
 	})
@@ -74,6 +77,7 @@ func (s *process) answerQueries() *query.Service {
 	o := s.queryOptions()
 	o.Topics, o.Views, o.Pipelines, o.Blobs, o.ManifestName, o.DumpState = s.topics, s.views, s.pipelines.Deploy, s.blobs, controller.ManifestName, s.state.Dump
 	o.ShowDefinitions = definitions.Inventory{Pipelines: s.pipelines.Service}.Show
+	o.IncompleteTopic = s.pipelines.Completeness.Topic
 	o.SystemTable = s.census.Reader.Table
 	return query.New(o)
 }

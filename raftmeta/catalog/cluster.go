@@ -29,7 +29,12 @@ type Namespace struct {
 	Name    string `json:"name"`
 	Created int64  `json:"created,omitempty"`
 	Limits  Limits `json:"limits,omitzero"`
+	// DroppedInserts are the latest values of DeletePipeline.Inserts, oldest first.
+	DroppedInserts []string `json:"dropped_inserts,omitempty" format:"48"`
 }
+
+// MaxDroppedInserts limits Namespace.DroppedInserts.
+const MaxDroppedInserts = 1000
 
 // Worker is one registration of a data-plane process. A process that registers
 // again, even under its old id, gets a new epoch; what was assigned to the old one is lost.

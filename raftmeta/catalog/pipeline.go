@@ -378,6 +378,8 @@ func (c *SetDesired) apply(tx *txn) error {
 type DeletePipeline struct {
 	At  int64  `json:"at"`
 	UID string `json:"uid"`
+	// Inserts identify what the pipeline has appended to its destinations, so that a statement does not repeat it by accident.
+	Inserts []string `json:"inserts,omitempty" format:"48"`
 }
 
 func (c *DeletePipeline) apply(tx *txn) error {
@@ -393,6 +395,13 @@ func (c *DeletePipeline) apply(tx *txn) error {
 	}
 	if err := tx.goOn(what, p); err != nil {
 		return err
+	}
+	if n, ok := tx.namespaces.get(p.Namespace); ok && len(c.Inserts) > 0 {
+		next := *n
+		all := append(slices.DeleteFunc(slices.Clone(n.DroppedInserts), func(d string) bool { return slices.Contains(c.Inserts, d) }), c.Inserts...)
+		next.DroppedInserts = all[max(0, len(all)-MaxDroppedInserts):]
+		tx.namespaces = tx.namespaces.with(n.Name, &next)
+		tx.changed(KindNamespace, n.Name)
 	}
 	tx.drop(p)
 	tx.forget(p.UID)

@@ -76,7 +76,7 @@ file, or start the server with --savepoint-interval.`,
 	f.StringVar(&at, "at", "", "`time` to restore to: RFC 3339, 'YYYY-MM-DD HH:MM[:SS]' in the local time zone, or an age such as '1h ago'")
 	f.BoolVar(&dryRun, "dry-run", false, "show the effects without changing anything")
 	f.BoolVar(&request.AllowDuplicates, "allow-duplicates", false, "allow sinks to receive output a second time")
-	f.BoolVar(&request.AllowDataLoss, "allow-data-loss", false, "restore even if a source no longer has all records")
+	f.BoolVar(&request.AllowDataLoss, "allow-data-loss", false, "restore even if a source no longer has all records, or the current state cannot be saved")
 	f.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
@@ -98,10 +98,13 @@ func (a *app) restore(ctx context.Context, c *clients, request *weirv1.RestorePi
 	switch {
 	case err == nil:
 		a.confirm("savepoint %s contains the state before the restore; delete it when you no longer need it", current.Msg.GetSavepoint().GetId())
-	case connect.IsWireError(err) && errors.As(err, &refusal): // a restore must also work if the current state is damaged
-		a.warn([]string{"the current state is discarded without a savepoint: " + refusal.Message()})
-	default:
+	case !connect.IsWireError(err) || !errors.As(err, &refusal):
 		return err
+	case !request.GetAllowDataLoss():
+		return usageError(fmt.Errorf("cannot save the current state of pipeline %s, which is now stopped: %s", name, refusal.Message()),
+			"add --allow-data-loss to discard that state, or run weir pipeline resume "+name)
+	default: // a restore must also work if the current state is damaged
+		a.warn([]string{"the current state is discarded without a savepoint: " + refusal.Message()})
 	}
 	_, err = c.savepoints.RestorePipeline(ctx, connect.NewRequest(request))
 	return err

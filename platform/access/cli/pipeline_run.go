@@ -216,11 +216,12 @@ func resting(state string) bool {
 }
 
 func (a *app) pipelineDelete() *cobra.Command {
-	yes, force := false, false
+	yes, force, acceptLoss := false, false, false
 	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a pipeline with its state and checkpoints",
 		Long: "Delete a pipeline with its state and checkpoints. A running pipeline is stopped first.\n" +
-			"Its topics and savepoints are not deleted. In a terminal, the command asks for\nconfirmation unless you pass --yes.",
+			"Its topics and savepoints are not deleted. In a terminal, the command asks for\nconfirmation unless you pass --yes.\n\n" +
+			"The command fails if the pipeline has pending rows, unfinished workflows or unread\nfunction messages, unless you pass --accept-data-loss.",
 		Example:           "  weir pipeline delete flights\n  weir pipeline delete flights --yes",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(pipelineNames),
@@ -232,10 +233,17 @@ func (a *app) pipelineDelete() *cobra.Command {
 				return err
 			}
 			p := a.startProgress(waiting("deleting " + args[0]))
-			_, err := a.stopWith(cmd.Context(), c, args[0], force)
-			var deleted *connect.Response[weirv1.DeletePipelineResponse]
+			request := func(validateOnly bool) (*connect.Response[weirv1.DeletePipelineResponse], error) {
+				return c.pipelines.DeletePipeline(cmd.Context(), connect.NewRequest(&weirv1.DeletePipelineRequest{
+					Namespace: a.namespace, Name: args[0], AcceptDataLoss: acceptLoss, ValidateOnly: validateOnly,
+				}))
+			}
+			deleted, err := request(true) // a stopped pipeline could not finish its work
 			if err == nil {
-				deleted, err = c.pipelines.DeletePipeline(cmd.Context(), connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: a.namespace, Name: args[0]}))
+				_, err = a.stopWith(cmd.Context(), c, args[0], force)
+			}
+			if err == nil {
+				deleted, err = request(false)
 			}
 			p.end()
 			if err != nil {
@@ -248,6 +256,7 @@ func (a *app) pipelineDelete() *cobra.Command {
 	}
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "skip the confirmation prompt")
 	cmd.Flags().BoolVar(&force, "force", false, forceUsage)
+	cmd.Flags().BoolVar(&acceptLoss, "accept-data-loss", false, "discard pending rows, unfinished workflows and unread function messages")
 	return cmd
 }
 

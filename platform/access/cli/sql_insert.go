@@ -100,7 +100,7 @@ func (a *app) deleteInsert(ctx context.Context, c *clients, name string) error {
 	if _, err := a.stop(ctx, c, name); err != nil {
 		return err
 	}
-	if _, err := c.pipelines.DeletePipeline(ctx, connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: a.namespace, Name: name})); err != nil {
+	if _, err := c.pipelines.DeletePipeline(ctx, connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: a.namespace, Name: name, AcceptDataLoss: true})); err != nil {
 		return err
 	}
 	_, err := c.topics.DeleteTopic(ctx, connect.NewRequest(&weirv1.DeleteTopicRequest{Namespace: a.namespace, Name: planner.DeadLetterTopic(name)}))

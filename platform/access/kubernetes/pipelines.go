@@ -3,6 +3,7 @@ package kubernetes
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -258,11 +259,23 @@ func (k *pipelineKind) remove(ctx context.Context, t *task) (done bool, err erro
 	if t.Spec.DeletionPolicy == policyRetain {
 		return true, nil
 	}
-	switch p := cmp.Or(t.object.backfill, t.object.pipeline); {
+	p := cmp.Or(t.object.backfill, t.object.pipeline)
+	request := func(validateOnly bool) error {
+		_, err := k.api.DeletePipeline(ctx, connect.NewRequest(&weirv1.DeletePipelineRequest{
+			Namespace: t.namespace, Name: p.GetName(), AcceptDataLoss: t.Spec.DeletionPolicy == policyDiscard, ValidateOnly: validateOnly,
+		}))
+		if refused, ok := errors.AsType[*connect.Error](err); ok && refused.Code() == connect.CodeFailedPrecondition {
+			return rejection("%s; wait, or set spec.deletionPolicy to %s or %s", refused.Message(), policyDiscard, policyRetain)
+		}
+		return err
+	}
+	switch {
 	case p.GetDesired() != "stopped":
-		_, err = k.api.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Namespace: t.namespace, Name: p.GetName()}))
+		if err = request(true); err == nil { // a stopped pipeline could not finish its work
+			_, err = k.api.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Namespace: t.namespace, Name: p.GetName()}))
+		}
 	case atRest(p):
-		_, err = k.api.DeletePipeline(ctx, connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: t.namespace, Name: p.GetName()}))
+		err = request(false)
 		delete(k.listed, t.namespace)
 		return err == nil && t.object.backfill == nil, err
 	}

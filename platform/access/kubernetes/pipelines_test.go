@@ -2,6 +2,8 @@ package kubernetes
 
 import (
 	"context"
+	"errors"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -124,5 +126,33 @@ func TestAResourceIsNotReadyWhileAnotherRevisionRuns(t *testing.T) {
 		if err != nil || o.state != state || o.ready != (state == "running") {
 			t.Errorf("expected %s, got %+v, %v", state, o, err)
 		}
+	}
+}
+
+// unfinishedWork rejects the deletion of a pipeline unless the request accepts the loss.
+type unfinishedWork struct {
+	weirv1connect.PipelineServiceClient
+}
+
+func (u unfinishedWork) DeletePipeline(ctx context.Context, r *connect.Request[weirv1.DeletePipelineRequest]) (*connect.Response[weirv1.DeletePipelineResponse], error) {
+	if !r.Msg.GetAcceptDataLoss() {
+		return nil, connect.NewError(connect.CodeFailedPrecondition, errors.New("2 pending rows"))
+	}
+	return u.PipelineServiceClient.DeletePipeline(ctx, r)
+}
+
+func TestAPipelineWithUnfinishedWorkRunsUntilItIsDiscarded(t *testing.T) {
+	f := newFixture(t)
+	f.Pipelines = unfinishedWork{f.Pipelines}
+	f.put("counts", view("counts", "COUNT(*)"))
+	f.expect("pipelines/counts", "running", true, "")
+	Must(t, f.cluster.api.do(t.Context(), http.MethodDelete, f.path("pipelines/counts"), "", nil, nil))
+	f.expect("pipelines/counts", stateDeleting, false, "2 pending rows; wait, or set spec.deletionPolicy to Discard")
+	if p := f.pipeline("counts"); p.GetDesired() != "running" {
+		t.Errorf("the pipeline is %s", p.GetDesired())
+	}
+	f.cluster.patch(t, f.path("pipelines/counts"), `{"spec": {"deletionPolicy": "Discard"}}`)
+	if f.remove("pipelines/counts"); f.pipeline("counts") != nil {
+		t.Error("the pipeline was not deleted")
 	}
 }

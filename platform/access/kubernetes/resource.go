@@ -16,8 +16,9 @@ const (
 	// finalizer makes Kubernetes keep a resource until its pipeline or topic has been handled.
 	finalizer = group + "/pipeline"
 
-	policyDelete = "Delete"
-	policyRetain = "Retain"
+	policyDelete  = "Delete"
+	policyRetain  = "Retain"
+	policyDiscard = "Discard" // deletes a pipeline with its unfinished work
 )
 
 // resource is a Pipeline or Topic resource.

@@ -21,6 +21,12 @@ type PendingRetrier interface {
 	FillEmpty(t *Transaction) error
 }
 
+// PendingCounter is a PendingRetrier that can count pending rows without a writer.
+type PendingCounter interface {
+	// CountPending returns the number of rows that the pipeline with a name has yet to write to the sink's table.
+	CountPending(ctx context.Context, pipeline string) (int, error)
+}
+
 // RetryPass is one attempt to write all pending rows of a commit group.
 type RetryPass struct {
 	// Now and Uptime determine which rows are overdue. Uptime is for how long the task has run.

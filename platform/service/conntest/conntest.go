@@ -164,13 +164,17 @@ func (t *trial) run(ctx context.Context, hide func(string) string) {
 	}
 }
 
-// reach opens a writer without writing anything.
-func (t *trial) reach(ctx context.Context) error {
+func (t *trial) openSink(ctx context.Context) (connector.Sink, error) {
 	rows, err := schema.Parse(t.operator.Inputs[0])
 	if err != nil {
-		return err
+		return nil, err
 	}
-	s, err := connectors.OpenSink(ctx, t.env, t.Connector, t.Options, rows, connector.SinkPlan{Mode: t.Mode, Key: t.Key, Guarantee: connector.AtLeastOnce})
+	return connectors.OpenSink(ctx, t.env, t.Connector, t.Options, rows, connector.SinkPlan{Mode: t.Mode, Key: t.Key, Guarantee: connector.AtLeastOnce})
+}
+
+// reach opens a writer without writing anything.
+func (t *trial) reach(ctx context.Context) error {
+	s, err := t.openSink(ctx)
 	if err != nil {
 		return err
 	}

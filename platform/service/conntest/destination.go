@@ -3,10 +3,12 @@ package conntest
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -23,4 +25,36 @@ func (s *Service) CheckDestination(ctx context.Context, namespace string, sink *
 		return errors.New(s.options.Hide(connector.Plain(err)))
 	}
 	return nil
+}
+
+// CountPending returns the number of pending rows that a pipeline has in the database of a sink. It fails only if the
+// database is unavailable, because a sink that fails permanently cannot write these rows either.
+func (s *Service) CountPending(ctx context.Context, p *catalog.Pipeline, sink *jobgraph.Operator) (count int, _ error) {
+	t := s.trial(sink)
+	if t == nil || !hasPendingRows(t.Connector) {
+		return 0, nil
+	}
+	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Caller{Namespace: p.Namespace, Once: true}), patience)
+	defer cancel()
+	err := panics.Catch(func() error {
+		opened, err := t.openSink(ctx)
+		if err != nil {
+			return err
+		}
+		defer opened.Close()
+		if counter, ok := opened.(connector.PendingCounter); ok {
+			count, err = counter.CountPending(ctx, catalog.Key(p.Namespace, p.Name))
+		}
+		return err
+	})
+	if err == nil || errors.Is(err, connector.ErrPermanent) {
+		return count, nil
+	}
+	return 0, errors.New(s.options.Hide(connector.Plain(err)))
+}
+
+// hasPendingRows reports whether the sinks of a connector can have pending rows.
+func hasPendingRows(name string) bool {
+	c, err := connectors.Find(name)
+	return err == nil && slices.ContainsFunc(c.Sink.Spec.Fields, func(f connector.Field) bool { return f.Name == connector.ConflictTimeout })
 }

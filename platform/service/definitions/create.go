@@ -79,16 +79,20 @@ func (x *execution) createPipeline(ctx context.Context, d *frontend.Definition) 
 		x.report("pipeline %s already exists", name)
 		return nil
 	case exists && d.Verb == "INSERT" && !pipelines.Runs(p):
-		return reject(d.Statement, "to insert the rows again, first run DROP PIPELINE", "pipeline %s has already run this statement, and is %s", name, p.Shown())
+		return reject(d.Statement, "to insert the rows again, name a new pipeline with CREATE PIPELINE name AS INSERT …", "pipeline %s has already run this statement, and is %s", name, p.Shown())
 	}
 	s, err := x.scriptOf(d, name, x.sql[at.From:at.To], at.To-at.From)
 	if err != nil {
 		return err
 	}
 	if _, exists := x.deploy.Catalog().PipelineNamed(x.namespace, name); !exists && d.Verb == "INSERT" && !x.namesPipeline() {
-		other, err := x.deploy.SameInsert(ctx, x.namespace, s.text)
+		other, dropped, err := x.deploy.SameInsert(ctx, x.namespace, s.text)
 		if err != nil {
 			return x.locate(d, s, err)
+		}
+		if dropped {
+			return reject(d.Statement, "to insert the rows anyway, name the pipeline with CREATE PIPELINE name AS INSERT …",
+				"a dropped pipeline has already appended rows from the same source to this destination, so they could be duplicated")
 		}
 		if other != "" {
 			return reject(d.Statement, "to replace it, use CREATE OR REPLACE PIPELINE; to run both, name this one with CREATE PIPELINE name AS INSERT …",

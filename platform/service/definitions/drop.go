@@ -54,7 +54,7 @@ func (x *execution) drop(ctx context.Context, d *frontend.Definition, p *catalog
 		}
 		return problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot drop %s: it is read by %s", what, strings.Join(names, ", ")), "drop the readers first, or add CASCADE")
 	}
-	return x.dropWithReaders(ctx, p, map[string]bool{})
+	return x.dropWithReaders(ctx, p, d.Cascade, map[string]bool{})
 }
 
 // readersOf returns the other pipelines that read the views of a pipeline.
@@ -73,8 +73,8 @@ func (x *execution) readersOf(ctx context.Context, p *catalog.Pipeline) (readers
 }
 
 // dropWithReaders deletes a pipeline after its readers, so that an interrupted statement can be repeated. It only stops a
-// pipeline that was applied from a file, which can have other results and state.
-func (x *execution) dropWithReaders(ctx context.Context, p *catalog.Pipeline, visited map[string]bool) error {
+// pipeline that was applied from a file, which can have other results and state. acceptsLoss does not extend to the readers.
+func (x *execution) dropWithReaders(ctx context.Context, p *catalog.Pipeline, acceptsLoss bool, visited map[string]bool) error {
 	if _, exists := x.deploy.Catalog().Pipeline(p.UID); visited[p.UID] || !exists {
 		return nil
 	}
@@ -96,11 +96,11 @@ func (x *execution) dropWithReaders(ctx context.Context, p *catalog.Pipeline, vi
 		return err
 	}
 	for _, reader := range readers {
-		if err := x.dropWithReaders(ctx, reader, visited); err != nil {
+		if err := x.dropWithReaders(ctx, reader, false, visited); err != nil {
 			return err
 		}
 	}
-	if err := x.delete(ctx, p); err != nil {
+	if err := x.delete(ctx, p, acceptsLoss); err != nil {
 		return err
 	}
 	if s.kind() == frontend.KindPipeline {
@@ -112,7 +112,16 @@ func (x *execution) dropWithReaders(ctx context.Context, p *catalog.Pipeline, vi
 }
 
 // delete deletes a pipeline and its backfill.
-func (x *execution) delete(ctx context.Context, p *catalog.Pipeline) error {
+func (x *execution) delete(ctx context.Context, p *catalog.Pipeline, acceptsLoss bool) error {
+	check := func(p *catalog.Pipeline) error {
+		if acceptsLoss {
+			return nil
+		}
+		return x.deploy.CheckDeletion(ctx, p, "DROP PIPELINE "+p.Name+" CASCADE")
+	}
+	if err := check(p); err != nil { // a stopped pipeline could not finish its work
+		return err
+	}
 	release, err := x.claim(p.Name)
 	if err != nil {
 		return err
@@ -129,6 +138,9 @@ func (x *execution) delete(ctx context.Context, p *catalog.Pipeline) error {
 	}
 	if stopped.Succeeded {
 		return errReplaced(p)
+	}
+	if err := check(stopped); err != nil {
+		return err
 	}
 	return x.remove(ctx, stopped)
 }

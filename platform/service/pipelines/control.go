@@ -122,8 +122,16 @@ func (s *Service) Delete(ctx context.Context, r *weirv1.DeletePipelineRequest) (
 	if err != nil {
 		return nil, err
 	}
-	if Runs(p) {
+	if Runs(p) && !r.GetValidateOnly() {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot delete pipeline %s: its job is %s", p.Name, p.Shown()), "stop the pipeline first: weir pipeline stop %s", p.Name)
+	}
+	if !r.GetAcceptDataLoss() {
+		if err := s.CheckDeletion(ctx, p, "weir pipeline delete --accept-data-loss"); err != nil {
+			return nil, err
+		}
+	}
+	if r.GetValidateOnly() {
+		return &weirv1.DeletePipelineResponse{}, nil
 	}
 	// First, so that after a crash the pipeline is there to be deleted again.
 	if err := s.DropFunctionTopics(ctx, p.Namespace, p.Name); err != nil {
@@ -144,7 +152,7 @@ func (s *Service) Remove(ctx context.Context, p *catalog.Pipeline) (warnings []s
 		g = nil // it may be damaged, and then nothing tells what its sources hold
 	}
 	past := s.PastGraphs(ctx, p)
-	if _, err := s.Options.Node.Propose(ctx, &catalog.DeletePipeline{At: s.Now(), UID: p.UID}); err != nil {
+	if _, err := s.Options.Node.Propose(ctx, &catalog.DeletePipeline{At: s.Now(), UID: p.UID, Inserts: s.droppedInserts(p, g)}); err != nil {
 		return nil, err
 	}
 	s.Options.Logs.Forget(catalog.Key(p.Namespace, p.Name))

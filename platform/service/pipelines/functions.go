@@ -18,12 +18,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// How long the topics of a pipeline's functions keep what is in them. A pipeline
-// that stands still for longer loses messages, and says so.
-const (
-	keepMessages = 7 * 24 * time.Hour
-	keepReplies  = time.Hour
-)
+// keepReplies is the retention of the replies to calls.
+const keepReplies = time.Hour
 
 // maxTypes bounds the types whose pipeline is remembered.
 const maxTypes = 100_000
@@ -37,7 +33,7 @@ type FunctionTopic struct {
 // FunctionTopics lists the topics that applying makes, but that of dead letters, which others may share.
 func FunctionTopics(pipeline string) []FunctionTopic {
 	return []FunctionTopic{
-		{planner.MessagesTopic(pipeline), topics.SystemMessages, keepMessages},
+		{planner.MessagesTopic(pipeline), topics.SystemMessages, 0}, // see TrimMessages
 		{planner.RepliesTopic(pipeline), topics.SystemReplies, keepReplies},
 	}
 }

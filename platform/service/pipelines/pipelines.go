@@ -96,6 +96,10 @@ type Options struct {
 	Report       func(uid string) (Report, bool)
 	// Workflows describes the suspended handlers of a pipeline. It can be nil.
 	Workflows func(context.Context, *catalog.Pipeline) diagnose.Workflows
+	// UnfinishedWorkflows names the workflows of a pipeline that have not ended, or returns an empty string.
+	UnfinishedWorkflows func(context.Context, *catalog.Pipeline) (string, error)
+	// CountPending returns the number of pending rows that a pipeline has in the database of a sink.
+	CountPending func(ctx context.Context, p *catalog.Pipeline, sink *jobgraph.Operator) (int, error)
 	// Stuck says why a pipeline's checkpoint cannot be written; empty if it can.
 	Stuck func(uid string) string
 	// LogTrouble says why the log refuses messages; empty if it does not.

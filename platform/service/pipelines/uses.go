@@ -30,6 +30,8 @@ type Uses struct {
 	outside              []string   // what it reads that is no topic
 	Sources              []Source
 	upserts              map[string][]string // the keys of the topics in Writes that receive upserts
+	// Routes are those of its views and sinks. Only UsesOf sets them.
+	Routes []Route
 	// NotBackfilled is set if an operator was changed without a backfill.
 	NotBackfilled bool
 	// Former and Faults are the results of migrate.IsFormer and migrate.Faults. Only UsesOf sets them.
@@ -93,6 +95,7 @@ func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error)
 	if u.ViewReads, err = ViewReadsOf(g); err != nil {
 		return u, err
 	}
+	u.Routes = routesOf(g, u.ViewReads)
 	if u.views, err = ViewsOf(g); err != nil {
 		return u, err
 	}

@@ -78,6 +78,8 @@ type Options struct {
 	Limits func(namespace string) catalog.MemoryLimits
 	// ReadTokenRequests reports whether a namespace lets read tokens call models and endpoints. Nil means that none does.
 	ReadTokenRequests func(namespace string) bool
+	// IncompleteTopic returns an incomplete result from which a topic is computed, or nil. It can be nil.
+	IncompleteTopic func(ctx context.Context, namespace, name string) *weirv1.IncompleteResult
 	// ShowDefinitions answers a SHOW statement about pipelines or materialized views. It can be nil.
 	ShowDefinitions func(ctx context.Context, namespace string, s *syntax.Look) (*sqlfile.Answer, error)
 	// Dispatch runs a job on a worker, or returns ErrNotStarted.
@@ -150,7 +152,7 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 		return err
 	}
 	first := &weirv1.RunQueryResponse{Notes: append(tables.notes, script.Notes...), Columns: columnsOf(script), Follows: !script.Once, Changes: !script.Once && script.Changes}
-	first.Incomplete = tables.views.incomplete(ctx)
+	first.Incomplete = append(tables.views.incomplete(ctx), s.incompleteTopics(ctx, plan.Graph)...)
 	if out.first = first; !script.Once || len(tables.views.held) == 0 { // the query is never restarted
 		if err := out.end(); err != nil {
 			return err

@@ -3631,11 +3631,13 @@ func (x *RollbackPipelineResponse) GetWarnings() []*Problem {
 }
 
 type DeletePipelineRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Namespace      string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Name           string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	AcceptDataLoss bool                   `protobuf:"varint,3,opt,name=accept_data_loss,json=acceptDataLoss,proto3" json:"accept_data_loss,omitempty"` // Deletes the pipeline although it has pending rows, unfinished workflows or unread messages.
+	ValidateOnly   bool                   `protobuf:"varint,4,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`         // Only checks for such a loss. The pipeline can be running.
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *DeletePipelineRequest) Reset() {
@@ -3680,6 +3682,20 @@ func (x *DeletePipelineRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *DeletePipelineRequest) GetAcceptDataLoss() bool {
+	if x != nil {
+		return x.AcceptDataLoss
+	}
+	return false
+}
+
+func (x *DeletePipelineRequest) GetValidateOnly() bool {
+	if x != nil {
+		return x.ValidateOnly
+	}
+	return false
 }
 
 type DeletePipelineResponse struct {
@@ -4640,20 +4656,21 @@ func (x *DeleteDeadLettersResponse) GetLetters() uint64 {
 
 // IncompleteResult counts the input that is missing from a view or a sink, and was neither repaired nor acknowledged.
 type IncompleteResult struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Pipeline        string                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
-	Kind            string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // view or sink.
-	Name            string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	DeadLetters     uint64                 `protobuf:"varint,4,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"` // Including those that retention has removed.
-	LateRows        uint64                 `protobuf:"varint,5,opt,name=late_rows,json=lateRows,proto3" json:"late_rows,omitempty"`
-	InputGaps       uint64                 `protobuf:"varint,6,opt,name=input_gaps,json=inputGaps,proto3" json:"input_gaps,omitempty"`                    // How often a source skipped input that was no longer available.
-	NotBackfilled   bool                   `protobuf:"varint,7,opt,name=not_backfilled,json=notBackfilled,proto3" json:"not_backfilled,omitempty"`        // A change was applied without a backfill.
-	Unknown         bool                   `protobuf:"varint,8,opt,name=unknown,proto3" json:"unknown,omitempty"`                                         // The counts could not be read from the object store.
-	Message         string                 `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`                                          // A description for users.
-	Diverged        bool                   `protobuf:"varint,10,opt,name=diverged,proto3" json:"diverged,omitempty"`                                      // The destination of a sink may have stale or missing rows, for example after a restore.
-	SkippedMessages uint64                 `protobuf:"varint,11,opt,name=skipped_messages,json=skippedMessages,proto3" json:"skipped_messages,omitempty"` // The size of those input gaps whose source reports one.
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Pipeline         string                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	Kind             string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // view or sink.
+	Name             string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	DeadLetters      uint64                 `protobuf:"varint,4,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"` // Including those that retention has removed.
+	LateRows         uint64                 `protobuf:"varint,5,opt,name=late_rows,json=lateRows,proto3" json:"late_rows,omitempty"`
+	InputGaps        uint64                 `protobuf:"varint,6,opt,name=input_gaps,json=inputGaps,proto3" json:"input_gaps,omitempty"`                      // How often a source skipped input that was no longer available.
+	NotBackfilled    bool                   `protobuf:"varint,7,opt,name=not_backfilled,json=notBackfilled,proto3" json:"not_backfilled,omitempty"`          // A change was applied without a backfill.
+	Unknown          bool                   `protobuf:"varint,8,opt,name=unknown,proto3" json:"unknown,omitempty"`                                           // The counts could not be read from the object store.
+	Message          string                 `protobuf:"bytes,9,opt,name=message,proto3" json:"message,omitempty"`                                            // A description for users.
+	Diverged         bool                   `protobuf:"varint,10,opt,name=diverged,proto3" json:"diverged,omitempty"`                                        // The destination of a sink may have stale or missing rows, for example after a restore.
+	SkippedMessages  uint64                 `protobuf:"varint,11,opt,name=skipped_messages,json=skippedMessages,proto3" json:"skipped_messages,omitempty"`   // The size of those input gaps whose source reports one.
+	IncompleteInputs []string               `protobuf:"bytes,12,rep,name=incomplete_inputs,json=incompleteInputs,proto3" json:"incomplete_inputs,omitempty"` // The inputs that incomplete results write, as "topic NAME" or "view NAME".
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *IncompleteResult) Reset() {
@@ -4761,6 +4778,13 @@ func (x *IncompleteResult) GetSkippedMessages() uint64 {
 		return x.SkippedMessages
 	}
 	return 0
+}
+
+func (x *IncompleteResult) GetIncompleteInputs() []string {
+	if x != nil {
+		return x.IncompleteInputs
+	}
+	return nil
 }
 
 type AcknowledgeIncompleteRequest struct {
@@ -5189,10 +5213,12 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1c\n" +
 	"\tunchanged\x18\x03 \x01(\bR\tunchanged\x121\n" +
 	"\x04diff\x18\x04 \x01(\v2\x1d.weir.v1.DiffPipelineResponseR\x04diff\x12,\n" +
-	"\bwarnings\x18\x05 \x03(\v2\x10.weir.v1.ProblemR\bwarnings\"I\n" +
+	"\bwarnings\x18\x05 \x03(\v2\x10.weir.v1.ProblemR\bwarnings\"\x98\x01\n" +
 	"\x15DeletePipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"4\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12(\n" +
+	"\x10accept_data_loss\x18\x03 \x01(\bR\x0eacceptDataLoss\x12#\n" +
+	"\rvalidate_only\x18\x04 \x01(\bR\fvalidateOnly\"4\n" +
 	"\x16DeletePipelineResponse\x12\x1a\n" +
 	"\bwarnings\x18\x01 \x03(\tR\bwarnings\"k\n" +
 	"\vLogsRequest\x12\x1c\n" +
@@ -5267,7 +5293,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\breplayed\x18\x05 \x01(\bR\breplayed\x12\x13\n" +
 	"\x05up_to\x18\x06 \x01(\x04R\x04upTo\"5\n" +
 	"\x19DeleteDeadLettersResponse\x12\x18\n" +
-	"\aletters\x18\x01 \x01(\x04R\aletters\"\xd7\x02\n" +
+	"\aletters\x18\x01 \x01(\x04R\aletters\"\x84\x03\n" +
 	"\x10IncompleteResult\x12\x1a\n" +
 	"\bpipeline\x18\x01 \x01(\tR\bpipeline\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -5281,7 +5307,8 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\amessage\x18\t \x01(\tR\amessage\x12\x1a\n" +
 	"\bdiverged\x18\n" +
 	" \x01(\bR\bdiverged\x12)\n" +
-	"\x10skipped_messages\x18\v \x01(\x04R\x0fskippedMessages\"P\n" +
+	"\x10skipped_messages\x18\v \x01(\x04R\x0fskippedMessages\x12+\n" +
+	"\x11incomplete_inputs\x18\f \x03(\tR\x10incompleteInputs\"P\n" +
 	"\x1cAcknowledgeIncompleteRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"X\n" +

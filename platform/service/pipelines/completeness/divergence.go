@@ -14,7 +14,7 @@ type repair struct {
 
 // Diverged reports whether the destination of a keyed or changelog sink may not match the pipeline's state.
 func (s *Service) Diverged(ctx context.Context, p *catalog.Pipeline, sinkID string) bool {
-	return p.Divergences > 0 && p.Divergences > s.Of(ctx, p).ledger.settledDivergences(sinkID)
+	return p.Divergences > 0 && p.Divergences > s.own(ctx, p).ledger.settledDivergences(sinkID)
 }
 
 // RecordRepair records that a sink has been made equal to its query. The caller has read p before it compared the rows, so a

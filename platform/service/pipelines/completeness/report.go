@@ -132,10 +132,12 @@ func newReport(in inputs) *Report {
 			r.Results = append(r.Results, m)
 		}
 	}
-	slices.SortFunc(r.Results, func(a, b *weirv1.IncompleteResult) int {
-		return cmp.Or(cmp.Compare(a.GetName(), b.GetName()), cmp.Compare(a.GetKind(), b.GetKind()))
-	})
+	slices.SortFunc(r.Results, compareResults)
 	return r
+}
+
+func compareResults(a, b *weirv1.IncompleteResult) int {
+	return cmp.Or(cmp.Compare(a.GetName(), b.GetName()), cmp.Compare(a.GetKind(), b.GetKind()))
 }
 
 // affected returns the results that lack an operator's omissions. If nothing is known about it, that can be any result.

@@ -5,6 +5,7 @@ package completeness
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,10 +27,11 @@ const (
 
 // Service reports incomplete results. It is safe for concurrent use.
 type Service struct {
-	base     *pipelines.Service
-	letters  *deadletters.Service
-	trackers sync.Map // *tracker by pipeline UID
-	queue    chan *tracker
+	base       *pipelines.Service
+	letters    *deadletters.Service
+	trackers   sync.Map // *tracker by pipeline UID
+	topologies sync.Map // *topology by namespace
+	queue      chan *tracker
 }
 
 // New returns a service for the pipelines of base, and subscribes it to deletions of dead letters.
@@ -43,10 +45,11 @@ func New(base *pipelines.Service, letters *deadletters.Service) *Service {
 
 // tracker caches the inputs of a pipeline's report. The values behind its pointers are immutable.
 type tracker struct {
-	uid    string
-	report atomic.Pointer[Report]
-	ledger atomic.Pointer[ledger]
-	census atomic.Pointer[census]
+	uid      string
+	report   atomic.Pointer[Report]
+	extended atomic.Pointer[extendedReport]
+	ledger   atomic.Pointer[ledger]
+	census   atomic.Pointer[census]
 
 	due         atomic.Int64 // Unix nanoseconds from which a read requests a reconciliation
 	reading     lock
@@ -79,6 +82,15 @@ func (s *Service) tracker(uid string) *tracker {
 // Of returns the report for a pipeline's last checkpoint. It never reads a topic, and performs no I/O if nothing has
 // changed since the last call.
 func (s *Service) Of(ctx context.Context, p *catalog.Pipeline) *Report {
+	r := s.own(ctx, p)
+	if slices.ContainsFunc(r.Results, (*weirv1.IncompleteResult).GetUnknown) {
+		return r
+	}
+	return s.withUpstream(ctx, p, r)
+}
+
+// own is like Of, but ignores the pipelines upstream.
+func (s *Service) own(ctx context.Context, p *catalog.Pipeline) *Report {
 	t := s.tracker(p.UID)
 	r := t.cached(p)
 	if r == nil {
@@ -117,10 +129,11 @@ func (s *Service) All(ctx context.Context, list []*catalog.Pipeline) []*Report {
 	return out
 }
 
-// View returns what a view of a pipeline lacks, or nil. The caller must not modify the result.
+// View returns what a view of a pipeline lacks, or nil. It omits a view that only depends on incomplete views, whose own
+// counts are more useful. The caller must not modify the result.
 func (s *Service) View(ctx context.Context, p *catalog.Pipeline, name string) *weirv1.IncompleteResult {
 	for _, r := range s.Of(ctx, p).Results {
-		if r.GetUnknown() || r.GetKind() == kindView && r.GetName() == name {
+		if r.GetUnknown() || r.GetKind() == kindView && r.GetName() == name && !onlyFromViews(r) {
 			return r
 		}
 	}

@@ -31,6 +31,9 @@ func (s *Service) decide(ctx context.Context, c *comparison, r *weirv1.ApplyPipe
 	if err := c.checkSourceModes(ctx, s.Options.Blobs); err != nil {
 		return nil, err
 	}
+	if err := s.checkPendingRows(ctx, c.plan); err != nil {
+		return nil, err
+	}
 	if !r.GetBackfill() {
 		found = append(found, c.stricterSourceWarnings()...)
 	}

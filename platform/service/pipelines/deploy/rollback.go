@@ -44,6 +44,9 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 	if err != nil {
 		return nil, fmt.Errorf("cannot roll back pipeline %s to revision %d: %w", old.Name, to.Number(), err)
 	}
+	if err := s.checkPendingRows(ctx, c.plan); err != nil {
+		return nil, err
+	}
 	d, err := s.decideUpdate(ctx, c, backfillChoice{})
 	if err != nil {
 		if hint, ok := problem.HintOf(err); ok { // it was written for apply

@@ -38,24 +38,26 @@ func (s *Service) SharesDestination(ctx context.Context, p *catalog.Pipeline, o 
 }
 
 // SameInsert returns a pipeline of a namespace that writes from a source of a script to one of its destinations, or an empty string.
-func (s *Service) SameInsert(ctx context.Context, namespace, text string) (string, error) {
+// Otherwise, dropped reports whether a deleted pipeline has appended rows in that way.
+func (s *Service) SameInsert(ctx context.Context, namespace, text string) (name string, dropped bool, _ error) {
 	p, err := s.planText(ctx, namespace, text)
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	planned := resultsOf(p.Graph)
 	for other := range s.Catalog().Pipelines(p.namespace) {
 		g, err := s.StoredGraph(ctx, other.Current.Graph)
 		if err != nil {
-			return "", err
+			return "", false, err
 		}
 		for _, r := range resultsOf(g) {
 			if slices.ContainsFunc(planned, func(own *result) bool { return own.sharesDestination(r) && own.sharesSource(r) }) {
-				return other.Name, nil
+				return other.Name, false, nil
 			}
 		}
 	}
-	return "", nil
+	n, ok := s.Catalog().Namespace(p.namespace)
+	return "", ok && slices.ContainsFunc(s.AppendedInserts(p.Graph), func(d string) bool { return slices.Contains(n.DroppedInserts, d) }), nil
 }
 
 // sharesSource reports whether two results read the same stored data.

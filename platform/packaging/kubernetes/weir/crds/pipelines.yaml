@@ -47,8 +47,8 @@ spec:
                   description: Accepts one change that discards state. To accept another, remove the field and set it again.
                 deletionPolicy:
                   type: string
-                  enum: [Delete, Retain]
-                  description: Whether deleting the resource deletes the pipeline and its state. The default is Delete.
+                  enum: [Delete, Discard, Retain]
+                  description: Whether deleting the resource deletes the pipeline and its state. The default, Delete, waits for pending rows, workflows and unread messages, and Discard drops them.
             status:
               type: object
               properties:

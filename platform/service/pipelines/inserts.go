@@ -1,0 +1,53 @@
+package pipelines
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/runtime/omissions"
+	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// insertDigestLength is the number of characters of a digest that the catalog stores.
+const insertDigestLength = 16
+
+// AppendedInserts returns a digest for each pair of a source with stored data and an append-only sink that it feeds. A new
+// pipeline with one of these digests repeats the rows. A recreated topic has other digests.
+func (s *Service) AppendedInserts(g *jobgraph.Graph) (digests []string) {
+	identify := func(o *jobgraph.Operator) string {
+		namespace, name, _ := strings.Cut(OwnTopic(o), "/")
+		if t, ok := s.Catalog().Topic(namespace, name); ok {
+			return lineage.Fingerprint(t.Name, t.Incarnation)
+		}
+		c := lineage.ConnectorOf(o)
+		return lineage.Fingerprint(c.Address(), c.Location())
+	}
+	flow := omissions.NewFlow(g, sink.Kind)
+	for _, from := range g.Operators() {
+		if from.Kind != source.Kind || lineage.ConnectorOf(from).SourceCapabilities().Replay == connector.ReplayGenerated {
+			continue
+		}
+		for _, id := range flow.Results(from.ID) {
+			if _, to, _ := g.Operator(id); !IsMaintainedSink(to) && !lineage.ConnectorOf(to).SinkCapabilities().Discards {
+				digests = append(digests, lineage.Fingerprint(identify(from), identify(to))[:insertDigestLength])
+			}
+		}
+	}
+	slices.Sort(digests)
+	return slices.Compact(digests)
+}
+
+// droppedInserts returns the digests to remember when a pipeline is deleted. g can be nil. Like any INSERT in a database, a
+// bounded one can be repeated.
+func (s *Service) droppedInserts(p *catalog.Pipeline, g *jobgraph.Graph) []string {
+	if g == nil || !g.SQL || p.Hidden() || p.Job.Last == nil || p.Job.State == catalog.JobFinished || s.Catalog().Settings.Level < catalog.Format {
+		return nil
+	}
+	digests := s.AppendedInserts(g)
+	return digests[:min(len(digests), catalog.MaxDroppedInserts)]
+}
