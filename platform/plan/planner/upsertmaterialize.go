@@ -79,7 +79,7 @@ func (l *logical) withLog(n *node, c changelognormalize.Config) changelognormali
 	if !spec.Has(formatoptions.UnorderedKeys.Name) {
 		return c
 	}
-	c.Log = &changelognormalize.Log{Unordered: options[formatoptions.UnorderedKeys.Name] == true}
+	c.Log = &changelognormalize.Log{Unordered: options[formatoptions.UnorderedKeys.Name] == true, Versioned: len(from.source.VersionKey) > 0}
 	if name := from.source.Topic.Value; name != "" {
 		c.Log.Topic = l.topicName(name)
 	}

@@ -6,7 +6,6 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/format/changerow"
 )
 
 // The size of a chunk follows the size of the rows in the previous one.
@@ -32,7 +31,6 @@ type Chunk struct {
 	// Reached is set together with the rows. It reports whether the log has been read up to the time of the snapshot.
 	Reached func() bool
 
-	sweeps      bool
 	fetchRows   int
 	time        int64
 	rows, bytes int
@@ -66,9 +64,6 @@ func (c *Chunk) Add(values [][]byte, key []int) bool {
 		c.Rows.EndReadChange(c.time, 0, 0, batch.Insert)
 	} else {
 		p.Rejected = append(p.Rejected, c.Rows.Reject(values, uint64(c.time)+uint64(c.rows), fmt.Sprintf("%s, row with key %s", c.Rows.Origin, c.key.Texts()), err))
-		if c.sweeps && c.Rows.Gone(values) == nil {
-			c.Rows.EndReadChange(c.time, 0, 0, changerow.Keep)
-		}
 	}
 	if p.rows >= c.fetchRows || c.Rows.Full(&p.Fetch) {
 		c.seal()

@@ -168,7 +168,7 @@ func (l *Log[T, P]) startResync(ctx context.Context, member T) (err error) {
 func (l *Log[T, P]) requestChunk(ctx context.Context, plan func(*Chunk) (func(context.Context) error, error)) error {
 	r := &l.resync
 	at := r.table.Common().At
-	c := &Chunk{sweeps: at.Sweep.Cause != "" && r.scan == nil, fetchRows: max(1, fetchsize.From(ctx).Room(0)), time: time.Now().UnixMicro()}
+	c := &Chunk{fetchRows: max(1, fetchsize.From(ctx).Room(0)), time: time.Now().UnixMicro()}
 	if c.Limit = min(r.limit, maxChunkFetches*c.fetchRows); at.Resync.Key != nil {
 		c.After = *at.Resync.Key
 	}

@@ -65,6 +65,13 @@ func (r *RowReader) Gone(values [][]byte) error {
 	return nil
 }
 
+// Outdated appends the delete that replaces an undecodable change, and reports whether it has. After such an update, the
+// previous row of the key must not remain.
+func (r *RowReader) Outdated(kind batch.Kind, values [][]byte) bool {
+	hasKey := len(r.Key) > 0 && !slices.ContainsFunc(r.Key, func(at int) bool { return values[at] == nil })
+	return kind == batch.UpdateAfter && hasKey && r.Gone(values) == nil
+}
+
 // Deleted appends the row of a delete from a log, which has all columns if the table has no key.
 func (r *RowReader) Deleted(values [][]byte) error {
 	if len(r.Key) == 0 {

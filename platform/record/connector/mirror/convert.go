@@ -6,7 +6,6 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/format/changerow"
 )
 
 // convert turns the fetches of the tables into one fetch of events.
@@ -43,8 +42,6 @@ func actionOf(kind batch.Kind) Action {
 		return Sweep
 	case frame.KindTruncate:
 		return Truncate
-	case changerow.Keep:
-		return Keep
 	}
 	return Change
 }
@@ -62,7 +59,7 @@ func (r *reader) appendEvents(e *entry, b *batch.Batch) (err error) {
 				run.Sel[i] = int32(from + i)
 			}
 		}
-		if event.Action == Change || event.Action == Keep {
+		if event.Action == Change {
 			event.Rows = run
 		}
 		if err = r.events.Append(event, b.Time(to-1)); err == nil && event.Action == Mark && e.Rules != nil {

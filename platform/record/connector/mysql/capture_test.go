@@ -57,6 +57,16 @@ func TestTheInitialSnapshotPrecedesChanges(t *testing.T) {
 	databasetest.Same(t, late.Take(1), []string{`-{"n":5,"s":null}`})
 }
 
+func TestAnUndecodableUpdateDeletesTheOutdatedRow(t *testing.T) {
+	s := mysqltest.Shared(t)
+	name := s.Table(t, "n bigint PRIMARY KEY, v bigint")
+	s.Exec(t, "INSERT INTO "+name+" VALUES (1, 1)")
+	f := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name), Schema: schema.MustParse("n:int64,v:int32?")}), nil)
+	databasetest.Same(t, f.Take(1), []string{`+{"n":1,"v":1}`})
+	s.Exec(t, "UPDATE "+name+" SET v = 3000000000; UPDATE "+name+" SET v = 2")
+	databasetest.Same(t, f.Take(2), []string{`-{"n":1,"v":null}`, `~{"n":1,"v":2}`})
+}
+
 func TestATableIsTheSameAfterAnyInterruptions(t *testing.T) {
 	s := mysqltest.Shared(t)
 	name := s.Table(t, "n bigint PRIMARY KEY, s text")

@@ -155,7 +155,9 @@ func (r *tableReader) format(kind batch.Kind, row image, into *[][]byte) change 
 		case row.values[at] != nil:
 			from := len(c.room)
 			c.room, err = c.layout.readers[i].append(slices.Grow(c.room, 1), row.values[at]) // an empty string must not be nil
-			text = slices.Clip(c.room[from:])
+			if err == nil {
+				text = slices.Clip(c.room[from:])
+			}
 		}
 		if ch.Values = append(ch.Values, text); err != nil && ch.Error == "" {
 			ch.Error = fmt.Sprintf("column %s: %v", c.layout.readers[i].name, err)
@@ -186,7 +188,10 @@ func (r *tableReader) emit(ch change) {
 	sequence := c.file<<32 | c.at.At&(1<<32-1)
 	if err != nil {
 		r.Pending.Rejected = append(r.Pending.Rejected, r.Rows.Reject(ch.Values, sequence, fmt.Sprintf("%s, binlog %s:%d", r.table.name, c.at.File, c.at.At), err))
-		return
+		if !r.Rows.Outdated(ch.Kind, ch.Values) {
+			return
+		}
+		ch.Kind = batch.Delete
 	}
 	r.Rows.EndReadChange(c.time, sequence, int32(r.changes.n), ch.Kind)
 }

@@ -64,6 +64,8 @@ func TestABucketSourceConvergesThroughKills(t *testing.T) {
 			err = kv.Purge(ctx, key)
 		case 2: // without a tombstone
 			err, restart = stream.Purge(ctx, jetstream.WithPurgeSubject("$KV.b."+key)), true
+		case 3:
+			_, err = kv.PutString(ctx, key, `{"s":`)
 		default:
 			_, err = kv.PutString(ctx, key, fmt.Sprintf(`{"n":-1,"s":"%d"}`, step))
 			want[key] = fmt.Sprintf(`{"n":%s,"s":"%d"}`, key, step)

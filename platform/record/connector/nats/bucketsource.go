@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
-	"github.com/weirstream/weir/platform/record/format/changerow"
 )
 
 const (
@@ -157,12 +156,11 @@ func (f *bucketFeed) apply(m *message) {
 		return
 	}
 	f.entries.kind[0] = batch.UpdateAfter
-	err := f.decode(m)
-	if err != nil && m.sequence > f.at.Last { // otherwise it is a dead letter already
-		f.reject(m, err)
-	}
-	if err != nil && f.snapshot && f.resync {
-		f.appendKey(m, changerow.Keep)
+	if err := f.decode(m); err != nil {
+		if m.sequence > f.at.Last { // otherwise it is a dead letter already
+			f.reject(m, err)
+		}
+		f.appendKey(m, batch.Delete) // the key's previous row is outdated
 	}
 }
 

@@ -215,7 +215,10 @@ func (r *tableReader) change(m *change, at lsn, more *missing) {
 func (r *tableReader) end(err error, values [][]byte, at lsn, kind batch.Kind) {
 	if r.noteStored(values, kind, err); err != nil {
 		r.Pending.Rejected = append(r.Pending.Rejected, r.rows.Reject(values, sequence(at), fmt.Sprintf("%s, LSN %s", r.table.name, at), err))
-		return
+		if !r.rows.Outdated(kind, values) {
+			return
+		}
+		kind = batch.Delete
 	}
 	r.rows.EndReadChange(r.log.current.time, sequence(at), int32(r.log.current.n), kind)
 }

@@ -182,10 +182,11 @@ func TestToastValuesAreReadFromTheTableAfterADeadLetter(t *testing.T) {
 		databasetest.Same(t, got, want)
 	}
 	row := func(n int, s string, v int) string { return fmt.Sprintf(`~{"n":%d,"s":%q,"v":%d}`, n, s, v) }
+	outdated := func(n int) string { return fmt.Sprintf(`-{"n":%d,"s":null,"v":null}`, n) }
 	spoil := "UPDATE @ SET s = repeat('b', 3000), v = " + outOfRange + " WHERE n = "
-	read(spoil+"2; UPDATE @ SET v = 1 WHERE n = 3", `+{"n":2,"s":"old","v":0}`, `+{"n":3,"s":"old","v":0}`, row(3, "old", 1))
+	read(spoil+"2; UPDATE @ SET v = 1 WHERE n = 3", `+{"n":2,"s":"old","v":0}`, `+{"n":3,"s":"old","v":0}`, outdated(2), row(3, "old", 1))
 	read("UPDATE @ SET v = 2 WHERE n = 1; UPDATE @ SET v = 2 WHERE n = 2; "+spoil+"3; UPDATE @ SET v = 2 WHERE n = 3",
-		row(1, strings.Repeat("a", 3000), 2), row(2, strings.Repeat("b", 3000), 2), row(3, strings.Repeat("b", 3000), 2))
+		row(1, strings.Repeat("a", 3000), 2), row(2, strings.Repeat("b", 3000), 2), outdated(3), row(3, strings.Repeat("b", 3000), 2))
 	read("UPDATE @ SET v = 3 WHERE n = 2", row(2, changerow.Placeholder, 3))
 	read("UPDATE @ SET s = repeat('c', 3000), v = NULL WHERE n = 2; UPDATE @ SET v = 4 WHERE n = 2",
 		`~{"n":2,"s":"`+strings.Repeat("c", 3000)+`","v":null}`, row(2, strings.Repeat("c", 3000), 4))

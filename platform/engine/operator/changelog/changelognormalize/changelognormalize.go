@@ -125,7 +125,11 @@ func (o *Operator) process(b *batch.Batch) error {
 	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
 	log := o.order.logOf(b)
 	for i, slot := range o.slots {
-		if isLatest, err := o.order.advance(slot, b, b.Row(i), log); err != nil {
+		isLatest, err := o.order.advance(slot, b, b.Row(i), log)
+		if err == nil && !isLatest && o.order.Versioned {
+			err = o.emitOvertaken(b, b.Row(i), slot)
+		}
+		if err != nil {
 			return err
 		} else if !isLatest {
 			continue
@@ -133,11 +137,9 @@ func (o *Operator) process(b *batch.Batch) error {
 		if o.marks != nil {
 			o.marks.set(o.ctx.State, slot)
 		}
-		switch row := b.Row(i); {
-		case o.marks != nil && b.Kind(row) == changerow.Keep:
-		case batch.TakesBack(b.Kind(row)):
+		if row := b.Row(i); batch.TakesBack(b.Kind(row)) {
 			err = o.remove(slot, b.Time(row))
-		default:
+		} else {
 			err = o.upsert(b, row, slot)
 		}
 		if err != nil {

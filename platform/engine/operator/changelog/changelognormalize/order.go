@@ -14,7 +14,7 @@ import (
 )
 
 // The partitions of a log are read concurrently, so the records of a key can arrive out of order if they are in several
-// partitions. Each key therefore has the position of its latest record, and an earlier record is ignored.
+// partitions. Each key therefore has the position of its latest record, and an earlier record does not replace it.
 //
 //	| log 4 | partition 4 | sequence 8 |
 //
@@ -35,6 +35,8 @@ type Log struct {
 	Topic string `json:"topic,omitempty"`
 	// Unordered accepts the order of arrival for partitions without a common order, instead of failing.
 	Unordered bool `json:"unordered,omitempty"`
+	// Versioned is set if a temporal join reads the table, and so requires its earlier rows too.
+	Versioned bool `json:"versioned,omitempty"`
 }
 
 // Layout is the part of a topic's definition that determines the order of its records.
@@ -119,4 +121,25 @@ func (o *order) advance(slot state.Slot, b *batch.Batch, row int, log uint32) (i
 	}
 	copy(o.state.Mutable(slot, positions, positionBytes), now[:])
 	return true, nil
+}
+
+// emitOvertaken emits a row that a later record has overtaken as a version, and then restores the key's current row. A delete
+// takes effect at the time of the version before it, so its order cannot be corrected.
+func (o *Operator) emitOvertaken(b *batch.Batch, row int, slot state.Slot) error {
+	current, exists := o.rows.Get(slot)
+	if !exists || batch.TakesBack(b.Kind(row)) || o.unavailable(b, row) >= 0 {
+		if o.order.Unordered {
+			return nil
+		}
+		return &native.RowError{Permanent: true, Text: fmt.Sprintf(
+			"one primary key has records in several partitions of %s, so a temporal join has received its versions and deletes out of order; "+
+				"publish with the primary key as the record key, or set the option unordered_keys to skip such versions", b.Origin.Topic)}
+	}
+	o.row = o.format.Append(o.row[:0], b.Columns, row)
+	for i, values := range [][]byte{current, o.row, o.row, current} {
+		if err := o.emit(values, b.Time(row), [...]batch.Kind{batch.UpdateBefore, batch.UpdateAfter}[i%2]); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/format/changerow"
 )
 
 func TestTruncateDeletesAllEarlierRows(t *testing.T) {
@@ -50,7 +49,6 @@ func TestASweepDeletesTheRowsThatHaveNotOccurredSinceTheLastMark(t *testing.T) {
 			for range 1 + r.IntN(2) {
 				add(frame.KindMark, 1)
 				add(batch.Insert, 30)
-				add(changerow.Keep, 5)
 				add(batch.Delete, 5)
 			}
 			add(frame.KindSweep, 1)
@@ -64,8 +62,6 @@ func TestASweepDeletesTheRowsThatHaveNotOccurredSinceTheLastMark(t *testing.T) {
 				clear(seen)
 			case frame.KindSweep:
 				maps.DeleteFunc(rows, func(key any, _ operatortest.Row) bool { return !seen[key] })
-			case changerow.Keep:
-				seen[key] = true
 			case batch.Delete:
 				delete(rows, key)
 			default:
