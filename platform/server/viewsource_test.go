@@ -3,10 +3,15 @@ package server
 import (
 	"bufio"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"connectrpc.com/connect"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -42,19 +47,28 @@ func TestAPipelineReadsAViewThatFitsItsTable(t *testing.T) {
 	a := startApplication(t)
 	a.apply("p", "CREATE MATERIALIZED VIEW totals AS SELECT k, SUM(id) AS total FROM events GROUP BY k; CREATE MATERIALIZED VIEW plain AS SELECT k, ARRAY[id] AS ids FROM events;", false)
 	a.publish(`{"k":"a","id":1}`, `{"k":"a","id":1}`, `{"k":"a","id":2}`, `{"id":3}`)
-	read := func(name, view, columns string) {
-		a.apply(name, fmt.Sprintf("CREATE TABLE v (%s) WITH ('connector' = 'view', 'view' = '%s'); CREATE MATERIALIZED VIEW %s AS SELECT * FROM v;", columns, view, name), false)
+	script := func(name, view, columns string) string {
+		return fmt.Sprintf("CREATE TABLE v (%s) WITH ('connector' = 'view', 'view' = '%s'); CREATE MATERIALIZED VIEW %s AS SELECT * FROM v;", columns, view, name)
 	}
+	read := func(name, view, columns string) { a.apply(name, script(name, view, columns), false) }
 	read("copied", "plain", "k STRING")
 	a.await("SELECT * FROM copied ORDER BY k", `[[null],["a"],["a"],["a"]]`)
 	read("nested", "plain", "k STRING, ids ARRAY<BIGINT>")
 	a.await("SELECT ids[1] AS id FROM nested ORDER BY id", `[[1],[1],[2],[3]]`)
-	for i, c := range []struct{ view, columns, want string }{
-		{"totals", "k STRING, total INT", "column total of view totals is of type BIGINT"},
+	for _, c := range []struct{ view, columns, want string }{
+		{"totals", "k STRING, total INT", "column total of view totals has type BIGINT"},
 		{"totals", "k STRING, n BIGINT", "column n not found in view totals"},
 		{"totals", "k STRING, total BIGINT, PRIMARY KEY (total) NOT ENFORCED", "has the key (k), but the table's primary key is (total)"},
-		{"totals", "k STRING NOT NULL", "column k of view totals contains NULL"},
 		{"plain", "k STRING, PRIMARY KEY (k) NOT ENFORCED", "view plain has no unique key"},
+	} {
+		request := &weirv1.ApplyPipelineRequest{File: "SET 'pipeline.name' = 'misfit';" + script("misfit", c.view, c.columns)}
+		_, err := weirv1connect.NewPipelineServiceClient(http.DefaultClient, a.URL()).ApplyPipeline(a.ctx, connect.NewRequest(request))
+		if err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: got %v, want %s", c.columns, err, c.want)
+		}
+	}
+	for i, c := range []struct{ view, columns, want string }{
+		{"totals", "k STRING NOT NULL", "column k of view totals contains NULL"},
 		{"nothing", "k STRING", `materialized view "nothing" not found`},
 	} {
 		name := fmt.Sprint("wrong", i)

@@ -122,7 +122,7 @@ func (r *ViewRead) BrokenBy(before, after []View) string {
 	named := func(v View) bool { return v.Name == r.View }
 	was, is := slices.IndexFunc(before, named), slices.IndexFunc(after, named)
 	switch {
-	case was < 0 || r.mismatch(&before[was], &before[was]) != "":
+	case was < 0 || r.Misfit(&before[was]) != "":
 		return ""
 	case is < 0:
 		return "view " + r.View + " is removed"
@@ -146,6 +146,26 @@ func (r *ViewRead) mismatch(old, v *View) string {
 	}
 	if len(r.Key) > 0 && (v.Counted || !slices.Equal(r.Key, v.Key)) {
 		return fmt.Sprintf("the key of view %s is no longer (%s)", v.Name, strings.Join(r.Key, ", "))
+	}
+	return ""
+}
+
+// Misfit describes how the declared table differs from its view. The result is empty if the source can read the view.
+func (r *ViewRead) Misfit(v *View) string {
+	for _, f := range r.Columns.Fields {
+		i, at := slices.IndexFunc(v.Columns, func(c view.Column) bool { return c.Name == f.Name }), v.Input.Index(f.Name)
+		if i < 0 || at < 0 {
+			return fmt.Sprintf("column %s not found in view %s", f.Name, v.Name)
+		}
+		if !view.SameValues(&v.Input.Fields[at].Type, &f.Type) {
+			return fmt.Sprintf("column %s of view %s has type %s, but the table declares another type", f.Name, v.Name, v.Columns[i].Type.Plain())
+		}
+	}
+	switch {
+	case len(r.Key) > 0 && v.Counted:
+		return fmt.Sprintf("view %s has no unique key, but the table declares a primary key", v.Name)
+	case len(r.Key) > 0 && !slices.Equal(r.Key, v.Key):
+		return fmt.Sprintf("view %s has the key (%s), but the table's primary key is (%s)", v.Name, strings.Join(v.Key, ", "), strings.Join(r.Key, ", "))
 	}
 	return ""
 }

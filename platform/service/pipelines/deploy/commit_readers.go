@@ -64,7 +64,40 @@ func (s *Service) checkDependencies(ctx context.Context, d *decision, c *viewCha
 	for _, reader := range broken {
 		d.warnings.add("apply the reader again with a matching query", "the change breaks %s", reader)
 	}
+	if err := s.checkDeclaredViews(ctx, state, d, c.reads, current); err != nil {
+		return err
+	}
 	return s.checkPendingViews(ctx, state, d, c.reads)
+}
+
+// checkDeclaredViews rejects a new table that does not fit the view that it reads, unless it fits the result of a backfill in
+// progress. The view does not have to exist yet.
+func (s *Service) checkDeclaredViews(ctx context.Context, state *catalog.State, d *decision, reads, current []pipelines.ViewRead) error {
+	for _, r := range reads {
+		if slices.ContainsFunc(current, func(old pipelines.ViewRead) bool {
+			return old.Reader.Name == d.name() && old.View == r.View && old.Columns.Equal(r.Columns) && slices.Equal(old.Key, r.Key)
+		}) {
+			continue
+		}
+		var reasons []string // for each version of the view
+		for p := range state.Pipelines(d.namespace) {
+			if p.Succeeded || p.Name == d.name() {
+				continue
+			}
+			views, err := s.ViewsOfPipeline(ctx, p)
+			if err != nil {
+				return err
+			}
+			if at := slices.IndexFunc(views, func(v pipelines.View) bool { return v.Name == r.View }); at >= 0 {
+				reasons = append(reasons, r.Misfit(&views[at]))
+			}
+		}
+		if len(reasons) > 0 && !slices.Contains(reasons, "") {
+			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot apply pipeline %s: %s", d.name(), reasons[0]),
+				"declare the table as SHOW CREATE TABLE %s shows it", r.View)
+		}
+	}
+	return nil
 }
 
 // checkPendingViews rejects dependencies that a backfill in progress is going to break.
