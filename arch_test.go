@@ -40,7 +40,7 @@ var layers = []string{
 
 	"platform/store/blob", "platform/store/objects", "platform/store/topicarchive", "platform/store/natslimits", "platform/store/jsdomain", "platform/store/state", "platform/store/snapshot", "platform/store/lsm", "platform/store/state/disk", "platform/store/state/auto", "platform/store/state/backends", "platform/store/state/lazy", "platform/store/modules", "platform/store/embednats", "platform/store/checkpointlog",
 
-	"platform/record/int128", "platform/record/exactsum", "platform/record/sqltype", "platform/record/sqlvalue", "platform/record/packed", "platform/record/valuerange", "platform/record/batch", "platform/record/javaregexp", "platform/record/collation", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/format", "platform/record/connector", "platform/record/statefun",
+	"platform/record/int128", "platform/record/exactsum", "platform/record/sqltype", "platform/record/sqlvalue", "platform/record/packed", "platform/record/valuerange", "platform/record/batch", "platform/record/timeprecision", "platform/record/javaregexp", "platform/record/collation", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/format", "platform/record/connector", "platform/record/statefun",
 
 	"platform/engine/operator", "platform/engine/runtime", "platform/engine/worker",
 

@@ -75,7 +75,7 @@ func (r *rebuilder) source(n *physical.Node, columns string) (string, error) {
 	name, _, _ := strings.Cut(n.Stored.ID, ".")
 	s := pipelinespec.Source{
 		Name: text(r.unique(name)), Connector: c.kind, Topic: c.topic, File: c.file, Key: c.key, Options: c.options, Columns: text(columns), Line: n.Stored.Line,
-		VersionKey: stored.VersionKey, Projections: stored.Projections, Ranges: stored.Ranges,
+		VersionKey: stored.VersionKey, Projections: stored.Projections, Ranges: stored.Ranges, Precisions: stored.Precisions,
 		Alone: path.Ext(c.file.Value) != "" && !strings.ContainsAny(c.file.Value, "*?[") || strings.HasSuffix(stored.Connector, mirror.Suffix),
 		EventTime: pipelinespec.EventTime{
 			Column: text(stored.EventTime), Lateness: milliseconds(stored.LatenessMs), Idle: milliseconds(stored.IdleMs),

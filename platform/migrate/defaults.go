@@ -12,7 +12,11 @@ import (
 
 // formerDefaults returns the options whose defaults have changed in 0.5, and on which state can depend.
 func formerDefaults() map[string]string {
-	return map[string]string{pipelinespec.StrictOption: "false", pipelinespec.InexactOption: "true"}
+	defaults := map[string]string{pipelinespec.StrictOption: "false", pipelinespec.InexactOption: "true"}
+	for _, name := range pipelinespec.TableDefaults {
+		defaults[name] = "false"
+	}
+	return defaults
 }
 
 // withFewestDefaults returns a plan that continues a script with today's default of each option that makes no difference to
@@ -22,6 +26,9 @@ func withFewestDefaults(p Pipeline, plan *pipelinespec.Pipeline) (*pipelinespec.
 		return plan, nil
 	}
 	for _, option := range slices.Sorted(maps.Keys(plan.Defaults)) {
+		if slices.Contains(pipelinespec.TableDefaults, option) {
+			continue // the compiler has removed those that make no difference
+		}
 		fewer := maps.Clone(plan.Defaults)
 		delete(fewer, option)
 		compiled, err := p.Compile(fewer)

@@ -161,7 +161,8 @@ func TestAnInvalidChangeAffectsOnlyItsQueries(t *testing.T) {
 			options, write := topicRecords(e)
 			const valid, invalid, other = `{"id":1,"k":1,"v":1}`, `{"id":1,"k":20,"v":"x"}`, `{"id":2,"k":300,"v":"x"}`
 			write(`{"op":"c","after":`+valid+`}`, `{"op":"u","before":`+valid+`,"after":`+invalid+`}`, `{"op":"c","after":`+other+`}`)
-			script := editingSettings + fmt.Sprintf("SET 'parallelism.default' = '2'; CREATE TABLE events (id INT, k INT, v INT%s) WITH (%s, 'format' = 'debezium-json', 'scan.isolate-columns' = 'true');", key, options) + totalView
+			script := editingSettings + fmt.Sprintf("SET 'parallelism.default' = '2'; SET 'pipeline.check-retractions' = 'false';"+
+				"CREATE TABLE events (id INT, k INT, v INT%s) WITH (%s, 'format' = 'debezium-json');", key, options) + totalView
 			e.applyInPlace(script)
 			e.untilValue("SELECT * FROM total", 320)
 			e.mustApply(&weirv1.ApplyPipelineRequest{File: script + valuesView}, nil)

@@ -225,7 +225,7 @@ func TestAnInvalidValueAffectsOnlyTheQueriesOfItsColumn(t *testing.T) {
 
 func TestAnAutomaticBackfillStopsBeforeItRemovesRows(t *testing.T) {
 	t.Parallel()
-	for name, table := range map[string]string{"upserts": keyedEvents} {
+	for name, table := range map[string]string{"upserts": strings.Replace(keyedEvents, "WITH (", "WITH ('scan.isolate-columns' = 'false', ", 1)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			e := startEditing(t, "events")
@@ -266,4 +266,18 @@ func TestAViewCanStartFromNow(t *testing.T) {
 	added.Backfill = true
 	e.mustApply(added, nil)
 	e.untilValue("SELECT * FROM vals", 2)
+}
+
+func TestAnInvalidValueInAKeyedTableAffectsOnlyTheViewsOfItsColumn(t *testing.T) {
+	t.Parallel()
+	e := startEditing(t, "events")
+	e.applyInPlace(editingSettings + strings.Replace(keyedEvents, "v INT", "v INT, balance INT", 1) + valuesView +
+		"CREATE MATERIALIZED VIEW total AS SELECT SUM(balance) AS s FROM events;")
+	e.publish("events", 1, `{"k":1,"v":1,"balance":500}`)
+	e.publish("events", 2, `{"k":2,"v":1,"balance":1}`)
+	e.untilValue("SELECT * FROM total", 501)
+	e.publish("events", 1, `{"k":1,"v":"x","balance":20}`)
+	e.untilDeadLetters(1)
+	e.untilValue("SELECT * FROM total", 21)
+	e.untilValue("SELECT * FROM vals", 1)
 }

@@ -28,6 +28,7 @@ var releasedRoles = map[role]string{
 	keyPositions: "equijoin.nulls_match hashjoin.nulls_match",
 	prefix:       "equijoin.right_prefix",
 	identity:     "udf.broadcast udf.function",
+	literal:      "lookupjoin.precisions",
 }
 
 func TestFieldsKeepTheirRoles(t *testing.T) {

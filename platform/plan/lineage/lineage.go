@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -175,6 +176,7 @@ func (t *Tracer) root(n *physical.Node, output int) *Stream {
 		}
 	}
 	if t.purpose == OfResults && registry.Of(n.Kind).Lineage == registry.Root {
+		s.addPrecisions(physical.As[source.Config](o))
 		s.addValueTypes(columns)
 	}
 	return s
@@ -184,6 +186,14 @@ func (t *Tracer) root(n *physical.Node, output int) *Stream {
 func (s *Stream) addValueTypes(columns *schema.Schema) {
 	for _, f := range columns.Fields {
 		s.Columns[f.Name] = withShape(s.Columns[f.Name], &f.Type)
+	}
+}
+
+// addPrecisions distinguishes the columns of a source, which can be nil, by the digits that their times keep.
+func (s *Stream) addPrecisions(c *source.Config) {
+	for i := 0; c != nil && i < len(c.Precisions); i++ {
+		l := &c.Precisions[i]
+		s.Columns[l.Column] = Fingerprint(s.Columns[l.Column], l.Path, l.Digits)
 	}
 }
 

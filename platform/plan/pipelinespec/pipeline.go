@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/timeprecision"
 	"github.com/weirstream/weir/platform/record/valuerange"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -72,6 +73,20 @@ const StrictOption = "pipeline.strict"
 // InexactOption is the setting that accepts queries whose results can keep outdated rows.
 const InexactOption = "pipeline.allow-inexact"
 
+// The entries of Pipeline.Defaults that concern how tables are read. A pipeline has one, with the value false, only while its
+// state depends on that.
+const (
+	// CheckRetractionsOption is the setting that reports the unmatched retractions of a changelog without a primary key.
+	CheckRetractionsOption = "pipeline.check-retractions"
+	// IsolateOption is the table option that stores the rows of a table with a primary key once per set of columns. See ADR 155.
+	IsolateOption = "scan.isolate-columns"
+	// TruncateTimesDefault truncates the times of tables to their declared precision. Users cannot set it.
+	TruncateTimesDefault = "truncate-times"
+)
+
+// TableDefaults lists those entries.
+var TableDefaults = []string{CheckRetractionsOption, IsolateOption, TruncateTimesDefault}
+
 // Checkpoint configures checkpoints and scheduled savepoints. Zero values select the defaults.
 type Checkpoint struct {
 	Interval time.Duration `json:"Interval"`
@@ -132,6 +147,8 @@ type Source struct {
 	VersionKey []string `json:"VersionKey,omitempty"`
 	// Projections are the proper subsets of the columns that queries read; see source.Config.
 	Projections [][]string `json:"Projections,omitempty"`
+	// Precisions is as in source.Config.
+	Precisions []timeprecision.Limit `json:"Precisions,omitempty"`
 	// Ranges are the values that the filters of an ad hoc query or a local run accept.
 	Ranges []valuerange.Range `json:"Ranges,omitempty"`
 	Pos    Pos                `json:"Pos"`

@@ -40,7 +40,7 @@ func (p *placer) sourceConfig(n *node) source.Config {
 	c.LatenessMs, c.IdleMs = s.EventTime.Lateness.Milliseconds(), s.EventTime.Idle.Milliseconds()
 	c.MaxDriftMs, c.MaxAheadMs = s.EventTime.MaxDrift.Milliseconds(), p.maxAhead(s).Milliseconds()
 	c.DeadLetters, c.Ranges, c.VersionKey, c.SharedLog = n.letters, s.Ranges, s.VersionKey, p.logs[n]
-	c.AwaitUpdates = len(s.VersionKey) > 0
+	c.AwaitUpdates, c.Precisions = len(s.VersionKey) > 0, s.Precisions
 	if n.letters {
 		c.Projections = s.Projections
 	}

@@ -81,7 +81,7 @@ func TestEveryAggregateInEveryContext(t *testing.T) {
 							continue
 						}
 						want := aggregateResults[call]
-						got, err := run(t, "SET 'execution.runtime-mode' = '"+mode+"';\n"+ddl+strings.NewReplacer("@", call, "$", table).Replace(query))
+						got, err := run(t, inexact+"SET 'execution.runtime-mode' = '"+mode+"';\n"+ddl+strings.NewReplacer("@", call, "$", table).Replace(query))
 						switch unsupported := unsupportedAggregate(call, context, table, mode); {
 						case unsupported != (err != nil):
 							t.Errorf("%s: got error %v, want an error: %t", call, err, unsupported)

@@ -34,9 +34,9 @@ func (r *reader) assign(s *syntax.Insert, t *table, given query.Column, f query.
 		return nil, refuse(s.Query, "", "column %s of table %s: %v", f.Name, t.Name, err)
 	}
 	column := "column " + f.Name + " of table " + t.Name
-	r.warnAboutAssignment(s, column, from, to)
+	r.checkAssignment(s, column, from, to)
 	for a, b := range expr.NestedPairs(from, to) {
-		r.warnAboutAssignment(s, column, a, b)
+		r.checkAssignment(s, column, a, b)
 	}
 	return n, nil
 }
@@ -74,11 +74,11 @@ func withDimensionsOf(from, to sqltype.Type) sqltype.Type {
 	return sqltype.Type{Kind: sqltype.Array, Elem: &inner, Nullable: to.Nullable}
 }
 
-// warnAboutAssignment warns if a part of a column is converted in a way that would require a CAST at the top level, or if it is
+// checkAssignment rejects the conversion of a part of a column that would require a CAST at the top level. It warns about
 // a row whose fields are in another order.
-func (r *reader) warnAboutAssignment(s *syntax.Insert, column string, from, to sqltype.Type) {
+func (r *reader) checkAssignment(s *syntax.Insert, column string, from, to sqltype.Type) {
 	if from.Kind != sqltype.Null && !r.storable(from, to) {
-		r.warnOnce(s, fmt.Sprintf("INSERT converts %s to %s inside %s, which can change the value", from.Plain(), to.Plain(), column), "add an explicit CAST")
+		r.rejectInexact(s, fmt.Sprintf("INSERT converts %s to %s inside %s, which can change the value", from.Plain(), to.Plain(), column), "add an explicit CAST")
 		return
 	}
 	for i, f := range from.Fields {

@@ -71,6 +71,7 @@ func TestImplicitCastsKeepValues(t *testing.T) {
 		"COALESCE(MAP[1, 1][d], MAP[1, 2][d - 0.04], -1)":                  "2",
 		"EXTRACT(MILLISECOND FROM TO_TIMESTAMP_LTZ(k + 0.75e0, 0)) % 1000": "750",
 		"COUNT(LPAD('7', 3, LEFT('x', k - 7))) OVER (ORDER BY k)":          "0",
+		"CAST(k AS FLOAT) + 16777216e0":                                    "1.6777223e+07",
 		"IFNULL(1.5, 2.25)":                                                `"1.5"`,
 		"IFNULL(1, 2e0) + IFNULL(k, 0.5)":                                  "8",
 		"CHAR_LENGTH(LEFT(s, 4294967297))":                                 "3",
@@ -80,19 +81,15 @@ func TestImplicitCastsKeepValues(t *testing.T) {
 	}
 }
 
-func TestInexactExpressionsCauseAWarning(t *testing.T) {
+func TestInexactExpressionsAreRejected(t *testing.T) {
 	const script = `CREATE TABLE t (a DECIMAL(38, 18), b DECIMAL(38, 2), s STRING) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json'); SELECT %s FROM t`
 	for query, want := range map[string]int{
 		"a = b": 0, "ARRAY_CONTAINS(ARRAY['US'], s)": 0, "COALESCE(a, b)": 1, "a FROM t EXCEPT SELECT b": 1,
 		"REGEXP(s, '(')": 1, "REGEXP(s, '(?=a)')": 0, "JSON_EXISTS(s, '$[?(@.id == 9007199254740993)]')": 0,
 		"COALESCE(a, 0)": 0, "ARRAY_CONTAINS(ARRAY[s], 'US')": 0,
 	} {
-		s, problems := sqlfile.Parse("test", fmt.Sprintf(script, query), nil)
-		if len(problems) > 0 {
-			t.Fatal(problems)
-		}
-		if len(s.File.Warnings) != want {
-			t.Errorf("%s: got the warnings %v, want %d", query, s.File.Warnings, want)
+		if _, problems := sqlfile.Parse("test", fmt.Sprintf(script, query), nil); len(problems) != want {
+			t.Errorf("%s: got the problems %v, want %d", query, problems, want)
 		}
 	}
 }

@@ -20,8 +20,8 @@ CREATE MATERIALIZED VIEW v AS `
 func TestCollationsKeepKeys(t *testing.T) {
 	const latest = "(SELECT * FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY s ORDER BY ts DESC) AS n FROM t) WHERE n = 1)"
 	for _, c := range []struct {
-		sql            string
-		changes, warns bool
+		sql               string
+		changes, rejected bool
 	}{
 		{"SELECT id, s FROM by_s", false, false},
 		{"SELECT bin, e, COUNT(*) FROM by_id GROUP BY bin, e", false, false},
@@ -43,22 +43,26 @@ func TestCollationsKeepKeys(t *testing.T) {
 		{"SELECT id FROM t WHERE REGEXP(s, 'a')", false, true},
 		{"SELECT s FROM t GROUP BY s, SESSION(ts, INTERVAL '1' HOUR)", false, true},
 		{"SELECT b.id FROM t a JOIN by_s FOR SYSTEM_TIME AS OF a.ts b ON a.s = b.s WHERE a.e = 'A'", true, true},
-		{"SELECT b.id FROM t a JOIN t FOR SYSTEM_TIME AS OF a.pt b ON a.s = b.s", false, true},
+		{"SELECT b.id FROM t a JOIN t FOR SYSTEM_TIME AS OF a.pt b ON a.s = b.s", false, false},
+		{"SELECT id FROM t WHERE s = bin", false, false},
+		{"SELECT id FROM t WHERE REGEXP(LOWER(s), 'a') AND CAST(turkish AS BYTES) = x'69'", false, false},
+		{"SELECT LISTAGG(DISTINCT s) FROM t", false, true},
 		{"WITH l AS " + latest + " SELECT b.id FROM t a JOIN l FOR SYSTEM_TIME AS OF a.ts b ON a.s = b.s", false, true},
 	} {
-		compile := func(tables string) (s *Script, operators, traits string) {
-			s, problems := Parse("test", tables+c.sql, nil)
+		compile := func(tables string) (operators, traits string) {
+			s, problems := Parse("test", "SET 'pipeline.allow-inexact' = 'true';"+tables+c.sql, nil)
 			if len(problems) > 0 {
 				t.Fatalf("%s: %v", c.sql, problems)
 			}
 			encoded, _ := json.Marshal(s.File.Operators)
 			view := s.File.Operators[len(s.File.Operators)-1]
-			return s, string(encoded), fmt.Sprint(view.UniqueKey, s.Plans[0].Changes, strings.Contains(string(encoded), ":3600000"))
+			return string(encoded), fmt.Sprint(view.UniqueKey, s.Plans[0].Changes, strings.Contains(string(encoded), ":3600000"))
 		}
-		s, got, traits := compile(collatedTables)
-		_, bytewise, want := compile(strings.ReplaceAll(collatedTables, "database type", "other comment"))
-		if (got != bytewise) != c.changes || traits != want || (len(s.Notes) > 0) != c.warns {
-			t.Errorf("%s: changed %t, notes %q; got the key, mode and TTL %s, want %s", c.sql, got != bytewise, s.Notes, traits, want)
+		got, traits := compile(collatedTables)
+		bytewise, want := compile(strings.ReplaceAll(collatedTables, "database type", "other comment"))
+		_, problems := Parse("test", collatedTables+c.sql, nil)
+		if (got != bytewise) != c.changes || traits != want || (len(problems) > 0) != c.rejected {
+			t.Errorf("%s: changed %t, problems %v; got the key, mode and TTL %s, want %s", c.sql, got != bytewise, problems, traits, want)
 		}
 	}
 }

@@ -33,10 +33,9 @@ INSERT INTO copy SELECT city, COUNT(*) FROM t GROUP BY city;`
 			t.Errorf("%v has the native type %q", column, got)
 		}
 	}
-	for text, warns := range map[string]bool{collated: false, unknown: true} {
-		s, problems := Parse("test", text, nil)
-		if len(problems) > 0 || warns != strings.Contains(strings.Join(s.Notes, ""), "could not be read") {
-			t.Fatalf("%s: got the problems %v, or wrong notes", text, problems)
+	for text, rejected := range map[string]bool{collated: false, unknown: true} {
+		if _, problems := Parse("test", text, nil); rejected != (len(problems) > 0) || rejected && !strings.Contains(problems[0].Message, "could not be read") {
+			t.Fatalf("%s: got the problems %v", text, problems)
 		}
 	}
 	for _, previous := range []string{script, collated, unknown} {

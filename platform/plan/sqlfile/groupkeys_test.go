@@ -14,7 +14,7 @@ func TestNestedKeysThatPrintAlikeFormSeparateGroups(t *testing.T) {
 	if err := os.WriteFile(path, []byte(rows), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	ddl := fmt.Sprintf("CREATE TABLE t (ts TIMESTAMP(3), a STRING, b STRING) WITH ('connector' = 'filesystem', 'path' = '%s', 'format' = 'json');", path)
+	ddl := fmt.Sprintf("CREATE TABLE t (ts TIMESTAMP(4), a STRING, b STRING) WITH ('connector' = 'filesystem', 'path' = '%s', 'format' = 'json');", path)
 	requireRows(t, ddl+"SELECT COUNT(DISTINCT ARRAY[ts]), COUNT(DISTINCT MAP[ROW(a, b), 1]), COUNT(DISTINCT ts) FROM t", []string{"2, 2, 2"})
 }
 

@@ -8,12 +8,35 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// checkExactness rejects the operations of a plan that can leave outdated rows in its result. maintained is false if the
+// checkExactness rejects the operations of a plan that can make its result wrong. maintained is false if the
 // retractions of its inputs only become ordinary rows.
 func (r *reader) checkExactness(plan *query.Relation, at syntax.Node, maintained bool) {
 	r.checkExpiringGroups(plan, at)
 	r.checkExpiryNearTemporalFilters(plan, at)
 	r.checkKeylessChangelog(plan, at, maintained)
+	r.checkNativeTypes(plan, at)
+	if op, ok := plan.Op.(*query.Sessions); ok && op.In.Changes {
+		r.rejectInexact(at, "a retraction cannot shrink or split a session, so the session windows of an updating input would be wrong",
+			"compute the sessions from an append-only stream")
+	}
+}
+
+// rejectInexactValue handles an expression whose value can be inexact. Outside strict mode, the user has chosen Flink's values.
+func (r *reader) rejectInexactValue(at syntax.Node, message, hint string) {
+	if r.options.strict {
+		r.rejectInexactInPipeline(at, message, hint)
+	} else {
+		r.warnWithNote(at, message, hint)
+	}
+}
+
+// rejectInexactInPipeline is rejectInexact for a cause that an ad hoc query only reports next to its result.
+func (r *reader) rejectInexactInPipeline(at syntax.Node, message, hint string) {
+	if _, adHoc := r.topics.(StateCatalog); adHoc || r.options.asks {
+		r.warnWithNote(at, message, hint)
+		return
+	}
+	r.rejectInexact(at, message, hint)
 }
 
 // rejectInexact rejects a query whose result is right only if the data meets a condition that Weir cannot check, unless the user

@@ -35,6 +35,10 @@ func TestQueriesThatCanKeepOutdatedRowsRequireASetting(t *testing.T) {
 	for _, script := range []string{
 		"SET 'table.exec.state.ttl' = '1 h'; INSERT INTO o SELECT k, SUM(v) FROM (SELECT k, v FROM u UNION ALL SELECT k, v FROM e) GROUP BY k",
 		"INSERT INTO o SELECT k, v FROM e WHERE HOUR(ts) = HOUR(NOW())",
+		`CREATE TABLE c (k INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'c');
+			INSERT INTO o SELECT k, COUNT(*) FROM c GROUP BY k, SESSION(ts, INTERVAL '1' HOUR)`,
+		`CREATE TABLE c (k INT, v BIGINT) WITH ('connector' = 'kafka', 'topic' = 'c', 'properties.bootstrap.servers' = 'kafka:9092',
+			'format' = 'debezium-avro-confluent', 'debezium-avro-confluent.url' = 'http://registry'); INSERT INTO o SELECT k, SUM(v) FROM c GROUP BY k`,
 	} {
 		if _, problems := sqlfile.Parse("test", tables+script, nil); len(problems) != 1 || !strings.Contains(problems[0].Hint, "pipeline.allow-inexact") {
 			t.Errorf("%s: got the problems %v", script, problems)

@@ -114,7 +114,7 @@ func (l *lowering) asks(op *query.Versions) *place {
 	for _, id := range op.Keys[1] {
 		c.RightKey = append(c.RightKey, names[id])
 	}
-	c.Condition = out.rename(op.Condition)
+	c.Condition, c.Precisions = out.rename(op.Condition), l.precisions(t, fields, nil)
 	if err := t.asked(fields, &c); err != nil {
 		panic(refuse(t.at(), "", "table %s: %v", t.Name, err))
 	}

@@ -29,7 +29,6 @@ func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 			}
 		}
 	}
-	r.warnAboutNativeTypes(plan, at)
 }
 
 // comparesTime reports whether the condition of a join reads a timestamp of one of its inputs.

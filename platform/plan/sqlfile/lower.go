@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -54,7 +55,10 @@ type lowering struct {
 	// equalValues contains the sources of VALUES by content. It is nil unless subplans are shared.
 	equalValues map[string]string
 
-	orderedFilters []*query.TemporalFilter // see query.OrderedTemporalFilters
+	usedDefaults map[string]bool      // see keepsDefault
+	checkedScans map[*query.Scan]bool // see findCheckedScans
+
+	orderedInputs  []query.Op              // see query.OrderedInputs
 	awaitedFilters []*query.TemporalFilter // see query.AwaitedTemporalFilters
 
 	functions map[string]*query.Function
@@ -69,6 +73,9 @@ type source struct {
 	name    string
 	columns []query.Field
 	scans   [][]string // the columns of each scan
+	readers int        // the outputs that scan it
+	// isolated is set if its rows are stored once per set of scanned columns.
+	isolated bool
 	// versioned is set if an event-time temporal join reads the table.
 	versioned bool
 	// exact is set if rounding an integer in a DOUBLE column can change a result.
@@ -168,6 +175,14 @@ func (l *lowering) add(kind string, config any, inputs []string, key []string, p
 	}
 	l.file.Operators = append(l.file.Operators, o)
 	return name
+}
+
+// keepOrder runs an operator in one task if a result depends on the order of the operation that it implements.
+func (l *lowering) keepOrder(op query.Op, operator string) {
+	if slices.Contains(l.orderedInputs, op) {
+		at := slices.IndexFunc(l.file.Operators, func(o pipelinespec.Operator) bool { return o.Name.Value == operator })
+		l.file.Operators[at].Parallelism = 1
+	}
 }
 
 func text(s string) pipelinespec.Text { return pipelinespec.Text{Value: s} }
@@ -272,6 +287,9 @@ func (p *place) with(columns []query.Column) *place {
 
 func (l *lowering) scan(r *query.Relation, op *query.Scan) *place {
 	s := l.scanInput(r, op)
+	if l.checkedScans[op] {
+		s = l.checkRetractions(op, s)
+	}
 	p := &place{from: s.name, names: map[string]string{}}
 	var c calc.Config
 	t, _ := op.Table.Source.(*table)

@@ -57,23 +57,18 @@ func collationOf(native string) (c query.Collation) {
 	return c
 }
 
-// warnAboutNativeTypes warns if a query compares or aggregates a column differently than its database would.
-func (r *reader) warnAboutNativeTypes(plan *query.Relation, at syntax.Node) {
+// checkNativeTypes rejects an operation that would compare a column differently than its database does.
+func (r *reader) checkNativeTypes(plan *query.Relation, at syntax.Node) {
 	for _, c := range plan.Comparisons() {
 		for _, operand := range c.Operands {
 			column, native := nativeType(plan, operand)
 			if native == unknownType {
-				r.warnWithNote(at, "column "+column+" is compared by bytes, because its collation could not be read from the database",
+				r.rejectInexactInPipeline(at, "column "+column+" would be compared by bytes, because its collation could not be read from the database",
 					"make sure that the Weir server can read the table, and that you have the deploy role; then apply an existing pipeline with --backfill")
-				continue
+			} else if effect := comparisonDifference(plan, c, native); effect != "" {
+				name, _ := cutLabels(native)
+				r.rejectInexact(at, fmt.Sprintf("column %s has the type %s in its database, but would be compared as a STRING, so %s", column, name, effect), conversionHint(native))
 			}
-			effect, hint := comparisonDifference(plan, c, native)
-			if effect == "" {
-				continue
-			}
-			name, _ := cutLabels(native)
-			message := fmt.Sprintf("column %s has the type %s in its database, but is compared as a STRING, so %s", column, name, effect)
-			r.warnWithNote(at, message, hint)
 		}
 	}
 	if g, ok := plan.Op.(*query.Group); ok {
@@ -106,8 +101,11 @@ func (r *reader) warnAboutIntegerAggregate(plan *query.Relation, call *query.Cal
 	}
 }
 
-// comparisonDifference describes how a comparison differs from that of a native type. It returns empty strings if it does not.
-func comparisonDifference(plan *query.Relation, c query.Comparison, native string) (effect, hint string) {
+// canonicalTypes are the native types whose equal values have equal text, although they sort differently.
+var canonicalTypes = []string{"inet", "cidr", "oid", "pg_lsn"}
+
+// comparisonDifference describes how a comparison differs from that of a native type. It returns an empty string if it does not.
+func comparisonDifference(plan *query.Relation, c query.Comparison, native string) string {
 	paddedDifferently := func(operand *expr.Node) bool {
 		if operand.Op == expr.OpConstant {
 			return native != fmt.Sprintf("char(%d)", utf8.RuneCountInString(operand.Value.Text))
@@ -115,23 +113,40 @@ func comparisonDifference(plan *query.Relation, c query.Comparison, native strin
 		_, other := nativeType(plan, operand)
 		return other != native
 	}
+	comparesBytes := func(operand *expr.Node) bool { // the database then does so too
+		_, other := nativeType(plan, operand)
+		return strings.HasSuffix(other, "_bin") || native == "citext" && !c.Search && other == "" && operand.Op != expr.OpConstant
+	}
 	name, _ := cutLabels(native)
-	kind, mysqlCollation, collated := strings.Cut(name, " COLLATE ")
+	kind, _, collated := strings.Cut(name, " COLLATE ")
 	switch fixed := strings.HasPrefix(native, "char("); {
 	case c.Search && !collated && kind != "citext":
 	case kind == "enum" && c.Ordered:
-		return "its labels sort alphabetically", "map the labels to numbers with CASE"
+		return "its labels would sort alphabetically"
 	case native == "bpchar", fixed && slices.ContainsFunc(c.Operands, paddedDifferently):
-		return "its trailing spaces are significant", "apply RTRIM to the column"
-	case native == "", fixed, kind == "enum" && !c.Search, strings.HasSuffix(mysqlCollation, "_bin"):
+		return "its trailing spaces would be significant"
+	case native == "", fixed, kind == "enum" && !c.Search, slices.ContainsFunc(c.Operands, comparesBytes):
 	case collated:
-		return "its collation is ignored", "apply LOWER to the compared values if their case can differ"
+		return "its collation would be ignored"
 	case native == "citext":
-		return "the comparison is case-sensitive", "apply LOWER to the compared values"
-	case c.Ordered || len(c.Operands) > 1 || native == "interval":
-		return "the result can differ from the database's", "convert the column to a number before you compare it"
+		return "the comparison would be case-sensitive"
+	case c.Ordered || native == "interval" || len(c.Operands) > 1 && !slices.Contains(canonicalTypes, native):
+		return "the result could differ from the database's"
 	}
-	return "", ""
+	return ""
+}
+
+// conversionHint returns the way to make the comparison of a native type explicit.
+func conversionHint(native string) string {
+	switch kind, _ := cutLabels(native); {
+	case strings.Contains(kind, " COLLATE "), kind == "citext":
+		return "apply LOWER to the compared values to ignore their case, or cast them to BYTES"
+	case kind == "enum":
+		return "map the labels to numbers with CASE"
+	case kind == "bpchar", strings.HasPrefix(kind, "char("):
+		return "apply RTRIM to the column"
+	}
+	return "convert the column to a number, or cast it to BYTES to compare its text"
 }
 
 // nativeType returns the name and the native type of the table column that an operand reads, if it has such a type.

@@ -19,25 +19,26 @@ type options struct {
 	observer Observer
 	defaults map[string]string // see Request.Defaults; without the settings that the script sets
 
-	zone        string
-	once        bool
-	asks        bool  // an ad hoc query, which stores nothing
-	ttl         int64 // milliseconds
-	dropsNull   bool  // rows with NULL in a NOT NULL column are dropped
-	strict      bool  // overflows and invalid dates are row errors
-	inexact     bool  // see rejectInexact
-	name        string
-	parallelism pipelinespec.Range
-	checkpoint  pipelinespec.Checkpoint
-	backend     string
-	errors      pipelinespec.Policy
-	allChanges  bool
-	noBackfill  bool
-	sleep       time.Duration // as in pipelinespec.Pipeline
-	lateness    time.Duration // the allowed lateness of windows
-	lateFire    *bool         // if nil, setting lateness enables late results
-	earlyFire   bool
-	idle        time.Duration // the idle timeout of tables that do not set their own
+	zone              string
+	once              bool
+	asks              bool  // an ad hoc query, which stores nothing
+	ttl               int64 // milliseconds
+	dropsNull         bool  // rows with NULL in a NOT NULL column are dropped
+	strict            bool  // overflows and invalid dates are row errors
+	inexact           bool  // see rejectInexact
+	trustsRetractions bool  // see pipelinespec.CheckRetractionsOption
+	name              string
+	parallelism       pipelinespec.Range
+	checkpoint        pipelinespec.Checkpoint
+	backend           string
+	errors            pipelinespec.Policy
+	allChanges        bool
+	noBackfill        bool
+	sleep             time.Duration // as in pipelinespec.Pipeline
+	lateness          time.Duration // the allowed lateness of windows
+	lateFire          *bool         // if nil, setting lateness enables late results
+	earlyFire         bool
+	idle              time.Duration // the idle timeout of tables that do not set their own
 
 }
 
@@ -104,6 +105,13 @@ var settings = map[string]func(o *options, value string) (hint string){
 	pipelinespec.InexactOption: func(o *options, v string) string { // Weir's own
 		delete(o.defaults, pipelinespec.InexactOption)
 		return setFlag(&o.inexact, v)
+	},
+	pipelinespec.CheckRetractionsOption: func(o *options, v string) string { // Weir's own
+		delete(o.defaults, pipelinespec.CheckRetractionsOption)
+		checks := true
+		hint := setFlag(&checks, v)
+		o.trustsRetractions = !checks
+		return hint
 	},
 	"table.exec.emit.allow-lateness": func(o *options, v string) string {
 		d, ok := span(v)

@@ -12,12 +12,11 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// isolateOption makes a table with a primary key store its rows once per set of columns that queries read. See ADR 155.
-const isolateOption = "scan.isolate-columns"
+const isolateOption = pipelinespec.IsolateOption
 
 func (t *table) setIsolated(o syntax.Option) *syntax.Error {
-	var err error
-	if t.isolated, err = strconv.ParseBool(o.Value); err != nil {
+	isolated, err := strconv.ParseBool(o.Value)
+	if t.isolated = &isolated; err != nil {
 		return refuse(o, "use 'true' or 'false'", "invalid value '%s' for option '%s'", o.Value, o.Key)
 	}
 	return nil
@@ -33,14 +32,26 @@ func (t *table) requiredColumns() (names []string) {
 	return slices.Concat(names, t.replaces, t.needs)
 }
 
-// isolatesColumns reports whether a record can reach only some of the table's queries. The queries of a table with a primary key
-// share its stored rows, unless it has the isolateOption.
-func (t *table) isolatesColumns() bool {
-	if t.kept != "" {
-		return false
+// projects reports whether the table's connector can decode some columns of a record in which others are invalid.
+func (t *table) projects() bool {
+	return t.kept == "" && (t.connector == nil || t.connector.Source.Capabilities.Projects)
+}
+
+// isolates reports whether a table with a primary key stores its rows once per set of scanned columns. By default, it does if an
+// invalid value could otherwise remove a row from a result that does not use the value.
+func (r *reader) isolates(l *lowering, t *table, s *source) bool {
+	possible := t.projects() && !(s.versioned && t.Changes)
+	if t.isolated != nil && *t.isolated && !possible {
+		l.problem(refuse(t.at(), "it requires a connector that decodes a format, and is not supported for the versioned table of a temporal join",
+			"table %s cannot use option '%s'", t.Name, isolateOption))
 	}
-	projects := t.connector == nil || t.connector.Source.Capabilities.Projects
-	return projects && (len(t.replaces) == 0 || t.isolated)
+	switch {
+	case !possible || !t.Changes || len(t.replaces) == 0:
+		return false
+	case t.isolated != nil:
+		return *t.isolated
+	}
+	return s.readers > 1 && len(s.projections(t)) > 0 && l.file.Errors != pipelinespec.Fail && !r.options.asks && !l.keepsDefault(isolateOption)
 }
 
 // projections returns the columns that the source would decode for each scan alone, unless those are all of its columns.
@@ -64,24 +75,17 @@ func (s *source) projection(t *table, scanned []string) []string {
 	return slices.Compact(names)
 }
 
-// scanInput returns the source that a scan reads or, with the isolateOption, the rows that are stored for its columns.
+// scanInput returns the source that a scan reads or, if that is isolated, the rows that are stored for its columns.
 func (l *lowering) scanInput(r *query.Relation, op *query.Scan) *source {
 	s := l.sources[op.Table]
-	t, _ := op.Table.Source.(*table)
-	if t == nil || !t.isolated {
-		return s
-	}
-	if !t.isolatesColumns() || s.versioned && t.Changes {
-		l.problem(refuse(t.at(), "it requires a connector that decodes a format, and is not supported for the versioned table of a temporal join",
-			"table %s cannot use option '%s'", t.Name, isolateOption))
-	}
-	if !t.Changes || len(t.replaces) == 0 {
+	if !s.isolated {
 		return s
 	}
 	var names []string
 	for _, c := range r.Columns {
 		names = append(names, c.Name)
 	}
+	t := op.Table.Source.(*table)
 	names = s.projection(t, names)
 	stored := &source{columns: slices.DeleteFunc(slices.Clone(s.columns), func(f query.Field) bool { return !slices.Contains(names, f.Name) })}
 	var c calc.Config

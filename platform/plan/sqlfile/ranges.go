@@ -29,7 +29,7 @@ func (r *reader) restrictSources() {
 	}
 	for i := range r.script.File.Sources {
 		source := &r.script.File.Sources[i]
-		source.Ranges = ranges[source.Name.Value]
+		source.Ranges = beforeTruncation(ranges[source.Name.Value], source.Precisions)
 	}
 }
 

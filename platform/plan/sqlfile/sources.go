@@ -62,6 +62,7 @@ func sourceName(table string) string { return strings.ReplaceAll(table, ".", "~"
 // tables records the tables and columns that a relation reads.
 func (l *lowering) tables(plan *query.Relation) {
 	var versioned []*query.Table
+	read := map[*source]bool{}
 	sensitive := query.RoundingSensitive(plan)
 	plan.Walk(func(r *query.Relation) {
 		switch op := r.Op.(type) {
@@ -77,6 +78,13 @@ func (l *lowering) tables(plan *query.Relation) {
 					l.sources[op.Table].exact = true
 				}
 			}
+			if l.checkedScans[op] {
+				for _, f := range op.Table.Source.(*table).identifyingColumns() {
+					names = append(names, f.Name)
+					l.sources[op.Table].want(f)
+				}
+			}
+			read[l.sources[op.Table]] = true
 			l.sources[op.Table].scans = append(l.sources[op.Table].scans, names)
 		case *query.Versions:
 			if t := op.VersionedTable(); t != nil {
@@ -84,6 +92,9 @@ func (l *lowering) tables(plan *query.Relation) {
 			}
 		}
 	})
+	for s := range read {
+		s.readers++
+	}
 	for _, t := range versioned {
 		l.sources[t].versioned = true
 	}
@@ -133,9 +144,11 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		if s.versioned && t.Changes && !slices.ContainsFunc(t.Key, func(name string) bool { return t.field(name).Value != nil }) {
 			made.VersionKey = t.Key
 		}
-		if !r.options.asks && t.isolatesColumns() && made.VersionKey == nil {
+		s.isolated = r.isolates(l, t, s)
+		if !r.options.asks && t.projects() && (len(t.replaces) == 0 || s.isolated) && made.VersionKey == nil {
 			made.Projections = s.projections(t)
 		}
+		made.Precisions = l.precisions(t, s.columns, slices.Concat(t.Key, t.replaces))
 		r.noteSampledColumns(t)
 		if t.definition == nil && t.kept == "" {
 			r.script.Undeclared = append(r.script.Undeclared, made.Name.Value)

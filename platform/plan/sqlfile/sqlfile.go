@@ -288,13 +288,13 @@ func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { retur
 func (r *reader) binder() *query.Binder {
 	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, BoundViews: r.boundViews, Options: query.Options{
 		Zone: r.options.zone, Once: r.options.once, Span: span, Strict: r.options.strict,
-		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutValue: r.warnWithNote, Emit: r.options.windowEmit(), Sharing: r.sharing, Meter: r.meter,
+		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutValue: r.rejectInexactValue, RejectInexact: r.rejectInexact, Emit: r.options.windowEmit(), Sharing: r.sharing, Meter: r.meter,
 	}}
 }
 
 // scalarBinder returns a binder for expressions outside queries.
 func (r *reader) scalarBinder(scope scalar.Scope) *scalar.Binder {
-	return &scalar.Binder{Scope: scope, Zone: r.zone(), Strict: r.options.strict, Warn: r.warnWithNote, Meter: r.meter}
+	return &scalar.Binder{Scope: scope, Zone: r.zone(), Strict: r.options.strict, Warn: r.rejectInexactValue, Meter: r.meter}
 }
 
 func (r *reader) show(s *syntax.Show) *syntax.Error {
@@ -347,7 +347,7 @@ func (r *reader) finish() {
 	}
 	r.script.Once, r.script.SkipsInvalid = r.options.once, r.options.errors == pipelinespec.DeadLetter
 	l := &lowering{file: r.script.File, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, leaves: map[query.Op]*place{}, problem: r.problem, pos: r.pos, functions: r.functions}
-	l.strict = r.options.strict
+	l.strict, l.usedDefaults, l.checkedScans = r.options.strict, map[string]bool{}, map[*query.Scan]bool{}
 	l.meter, l.merger, l.lowered = r.meter, rules.CalcMerger{}, map[*query.Relation]*place{}
 	l.observe, l.hasViews = r.options.observer.Lowered, len(r.script.Views) > 0
 	l.written, l.variants = map[int]*writtenCall{}, map[string][][]int{}
@@ -367,9 +367,14 @@ func (r *reader) finish() {
 			r.warnAboutJoins(plan, o.at)
 			r.checkExactness(plan, o.at, !flattens)
 		})
-		l.tables(o.rows)
-		l.orderedFilters = append(l.orderedFilters, query.OrderedTemporalFilters(o.rows, o.view == "")...)
+		if !r.options.trustsRetractions {
+			l.findCheckedScans(o.rows, o.view == "" && (o.into != nil || !r.options.once))
+		}
+		l.orderedInputs = append(l.orderedInputs, query.OrderedInputs(o.rows, o.view == "")...)
 		l.awaitedFilters = append(l.awaitedFilters, query.AwaitedTemporalFilters(o.rows)...)
+	}
+	for _, plan := range r.script.Plans {
+		l.tables(plan)
 	}
 	if err := r.sources(l); err != nil {
 		r.problem(err)
@@ -384,6 +389,7 @@ func (r *reader) finish() {
 		r.noteLines(r.outputs[i].at)
 	}
 	r.lowerMirrors()
+	l.dropUnusedDefaults()
 	if len(r.problems) == 0 {
 		r.repeated = l.repeatedCalls()
 	}

@@ -30,7 +30,7 @@ type table struct {
 	options    map[string]string
 	time       *expr.Node // event time over the columns that are read
 	watermarks watermarkOptions
-	isolated   bool // see isolateOption
+	isolated   *bool // the isolateOption, if it is set
 
 	connector *connector.Connector // nil for a topic without CREATE TABLE
 	with      map[string]string    // its options, under its own names

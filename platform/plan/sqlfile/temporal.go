@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
-	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -141,9 +140,6 @@ func (l *lowering) temporalFilter(r *query.Relation, op *query.TemporalFilter) *
 	}
 	out.from = l.add(temporalfilter.Kind, c, []string{in.from}, in.all(op.Keys), 0)
 	// The filter is partitioned by time, so several tasks would reorder the rows of any other key.
-	if slices.Contains(l.orderedFilters, op) {
-		at := slices.IndexFunc(l.file.Operators, func(o pipelinespec.Operator) bool { return o.Name.Value == out.from })
-		l.file.Operators[at].Parallelism = 1
-	}
+	l.keepOrder(op, out.from)
 	return out
 }

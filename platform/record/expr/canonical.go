@@ -1,6 +1,8 @@
 package expr
 
 import (
+	"crypto/sha256"
+
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )
@@ -9,6 +11,7 @@ import (
 const (
 	sortEntriesName = "SORT ENTRIES"
 	KeyTextName     = "KEY TEXT"
+	rowDigestName   = "ROW DIGEST"
 )
 
 // PositiveZeros returns an expression that replaces -0.0 by 0.0. It returns n itself unless it is a floating-point number.
@@ -61,5 +64,25 @@ func IsJSONKey(t sqltype.Type) bool {
 func keyText(e *Eval, u *unit, i int32, a []*Vector) {
 	start := len(e.bytes)
 	e.bytes = sqlvalue.AppendKey(e.bytes, &u.args[0].node.Type, &a[0].Items[i])
+	u.out.Texts[i] = e.keepText(start)
+}
+
+// rowDigestBytes makes a collision unlikely even among 10^15 rows.
+const rowDigestBytes = 16
+
+// RowDigest returns a hash that is equal for two rows if their values are not distinct. It is stored in state.
+func RowDigest(values []*Node) *Node {
+	return &Node{Op: OpCall, Name: rowDigestName, Type: sqltype.Type{Kind: sqltype.Varbinary, Precision: sqltype.Unbounded}, Args: values}
+}
+
+func rowDigest(e *Eval, u *unit, i int32, a []*Vector) {
+	start := len(e.bytes)
+	for n, v := range a {
+		t := &u.args[n].node.Type
+		value := v.item(storageOf(*t), i)
+		e.bytes = append(sqlvalue.AppendKey(e.bytes, t, &value), ',')
+	}
+	digest := sha256.Sum256(e.bytes[start:])
+	e.bytes = append(e.bytes[:start], digest[:rowDigestBytes]...)
 	u.out.Texts[i] = e.keepText(start)
 }

@@ -62,14 +62,18 @@ func (c *compiled) compile(s string, translate func(string) string) (err error) 
 	return err
 }
 
-// warnIfInvalid warns about a constant regular expression that cannot match any row.
-func (c Coercion) warnIfInvalid(function string, pattern *Node) {
-	if c.Warn == nil || pattern.Op != OpConstant {
-		return
+// checkPattern rejects a constant regular expression that cannot match any row. Outside strict mode, that is only a warning.
+func (c Coercion) checkPattern(function string, pattern *Node) error {
+	if pattern.Op != OpConstant {
+		return nil
 	}
-	if err := new(compiled).compile(pattern.Value.Text, nil); err != nil {
+	switch err := new(compiled).compile(pattern.Value.Text, nil); {
+	case err != nil && c.Strict:
+		return fmt.Errorf("the regular expression of %s is invalid or not supported: %w", function, err)
+	case err != nil && c.Warn != nil:
 		c.Warn(fmt.Sprintf("%s returns NULL or FALSE for every row, because its regular expression is invalid or not supported: %v", function, err), "correct the regular expression")
 	}
+	return nil
 }
 
 func (c *compiled) groups() int {

@@ -70,7 +70,9 @@ func (c Coercion) Call(name string, args ...*Node) (*Node, error) {
 		n.Zone = c.Zone
 	}
 	if strings.HasPrefix(n.Name, "REGEXP") {
-		c.warnIfInvalid(n.Name, n.Args[1])
+		if err := c.checkPattern(n.Name, n.Args[1]); err != nil {
+			return nil, err
+		}
 	}
 	if !t.Nullable {
 		n.Type.Nullable = returnsUndeclaredNull(n)

@@ -49,6 +49,7 @@ func operators() []Function {
 		{Name: CheckedCast, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: sortEntriesName, least: 1, most: 1, bind: notByName, run: byRow(sortEntries)},
 		{Name: KeyTextName, least: 1, most: 1, bind: notByName, run: byRow(keyText)},
+		{Name: rowDigestName, least: 1, most: -1, bind: notByName, run: everyRow(rowDigest)},
 		{Name: castName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: tryCastName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 	}
@@ -115,6 +116,9 @@ func bindArithmetic(b *binding) (sqltype.Type, error) {
 	}
 	if !ok {
 		return t, fmt.Errorf("cannot evaluate %s %s %s: both operands must be numeric", x.Plain(), b.name, y.Plain())
+	}
+	if b.coercion.Strict && y.Kind == sqltype.Double {
+		t.Kind = sqltype.Double // Flink would round it to the FLOAT on its left
 	}
 	if b.name == "%" && t.Kind.Integer() {
 		return t, nil // the remainder has the type of the divisor, for which the dividend may be too large

@@ -223,7 +223,7 @@ func (u *unit) sizing() sizing {
 		return sizing{}
 	}
 	s := sizing{counted: true, estimate: estimators[u.node.Name]}
-	if s.estimate == nil && len(u.args) > 4 { // one large value can be passed any number of times
+	if s.estimate == nil && len(u.args) > 4 && u.node.Name != rowDigestName { // one large value can be passed any number of times
 		s.estimate = argumentBytes
 	}
 	return s

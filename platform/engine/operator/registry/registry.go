@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/difference"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/mirrorkeys"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/retractioncheck"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
@@ -162,6 +163,13 @@ var descriptors = []Descriptor{
 		facts:  fixed(Facts{StoresTable: true}),
 		Origin: SQL, Plan: native.Typed(changelognormalize.Plan), New: func(d Deps) operator.Operator { return changelognormalize.With(d.Tables) },
 		Config: reflect.TypeFor[changelognormalize.Config](), label: template("latest row{by}"), ImplicitStates: changelognormalize.ImplicitStates,
+	},
+	{
+		Kind: retractioncheck.Kind, Description: "Removes the retractions of rows that a changelog has not inserted", Lineage: Unchanged,
+		RejectsByValue: true,
+		facts:          fixed(Facts{KeyOrigin: sameColumns, ignoresWatermark: true}),
+		Origin:         SQL, Plan: native.Typed(retractioncheck.Plan), New: plain(retractioncheck.New),
+		Config: reflect.TypeFor[retractioncheck.Config](), label: template("retraction check"), bound: always(ByInput),
 	},
 	{
 		Kind: mirrorkeys.Kind, Description: "Stores the keys of a mirror's tables, to turn resyncs and truncations into deletes", Paged: true,

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/timeprecision"
 	"github.com/weirstream/weir/platform/record/valuerange"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
@@ -34,6 +35,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	o.upserts = keyOption(o.config.Options) != ""
 	rows := ctx.Outputs[Rows]
 	if o.versionKey, err = keyColumns(rows, o.config.VersionKey); err != nil {
+		return err
+	}
+	if o.precision, err = timeprecision.New(o.config.Precisions, rows); err != nil {
 		return err
 	}
 	if name := o.config.EventTime; name != "" {

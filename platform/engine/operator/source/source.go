@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/timeprecision"
 	"github.com/weirstream/weir/platform/record/valuerange"
 	"github.com/weirstream/weir/platform/store/blob"
 )
@@ -78,6 +79,8 @@ type Config struct {
 	// Projections are the sets of columns that the queries read, except for the set of all columns. An invalid record still
 	// reaches the queries whose set is valid.
 	Projections [][]string `json:"projections,omitempty"`
+	// Precisions are the declared precisions of times, where they are below microseconds.
+	Precisions []timeprecision.Limit `json:"precisions,omitempty"`
 	// Until bounds the source by the positions of another pipeline. It can be nil.
 	Until *Until `json:"until,omitempty"`
 	// SharedLog names the database log that the source reads together with the other sources of its stage. It replaces
@@ -113,6 +116,7 @@ type Operator struct {
 
 	readAhead *readahead.Budget
 
+	precision    timeprecision.Truncator
 	upserts      bool // rows replace each other by key
 	placeholders *placeholderGuard
 	versionKey   []int        // columns
@@ -321,6 +325,10 @@ func (o *Operator) noteRecords(s *split, f *fetched, now int64) {
 
 // emit gives the rows of a split their event times and passes them on.
 func (o *Operator) emit(i int, b *batch.Batch, now int64) error {
+	b, err := o.truncateTimes(b)
+	if err != nil {
+		return err
+	}
 	if o.declared != nil {
 		return o.emitDeclared(i, b, now)
 	}

@@ -26,7 +26,9 @@ type Options struct {
 	Optimize func(*Relation) *Relation
 	// Warn reports a query that is accepted but can give an unexpected result.
 	Warn func(at syntax.Node, message, hint string)
-	// WarnAboutValue reports an expression whose value can be inexact. Unlike Warn, it also applies to ad hoc queries.
+	// RejectInexact reports a query that is right only under a condition that the user must vouch for.
+	RejectInexact func(at syntax.Node, message, hint string)
+	// WarnAboutValue reports an expression whose value can be inexact.
 	WarnAboutValue func(at syntax.Node, message, hint string)
 	// Span parses a duration in the syntax of options.
 	Span func(string) (time.Duration, bool)

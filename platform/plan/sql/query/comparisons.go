@@ -25,7 +25,7 @@ func (r *Relation) Comparisons() (out []Comparison) {
 				out = append(out, Comparison{Operands: n.Args})
 			case "<", "<=", ">", ">=", "GREATEST", "LEAST":
 				out = append(out, Comparison{Operands: n.Args, Ordered: true})
-			case "LIKE", "SIMILAR TO", "REGEXP", "REGEXP_REPLACE", "POSITION", "LOCATE", "INSTR":
+			case "LIKE", "SIMILAR TO", "REGEXP", "REGEXP_REPLACE", "REGEXP_COUNT", "REGEXP_INSTR", "REGEXP_SUBSTR", "POSITION", "LOCATE", "INSTR":
 				out = append(out, Comparison{Operands: n.Args, Search: true})
 			}
 		})
@@ -40,7 +40,9 @@ func (r *Relation) Comparisons() (out []Comparison) {
 	case *Join:
 		pairs = op.Keys
 	case *Versions:
-		pairs = op.Keys
+		if !op.Asks { // the external system compares the keys of a lookup
+			pairs = op.Keys
+		}
 	case *Group:
 		keys, calls = op.Keys, op.Calls
 	case *Sessions:

@@ -19,7 +19,7 @@ func (b *Binder) lookupKey(t *syntax.Join, r *Relation, keys [2][]*expr.Node, eq
 	case !table.LookupByKey || len(keys[1]) == 0 && len(table.LookupKey) == 0:
 		return keys, rest
 	case len(table.LookupKey) == 0 && len(keys[1]) == 1:
-		b.Options.Warn(t.On, "table "+table.Name+" has no primary key, so the lookup join assumes that its key is "+r.Find(keys[1][0].Name).Name, declare)
+		b.Options.RejectInexact(t.On, "table "+table.Name+" has no primary key, so the lookup join would assume that its key is "+r.Find(keys[1][0].Name).Name, declare)
 		return keys, rest
 	case len(table.LookupKey) == 0:
 		fail(t.On, declare, "a lookup join on several columns of table %s requires a primary key, which defines their order", table.Name)

@@ -33,25 +33,41 @@ func isFilteredWindowBound(in *Relation, id string) bool {
 	return filtered
 }
 
-// OrderedTemporalFilters returns the temporal filters of a plan whose output order affects its result. ordered is true
+// OrderedInputs returns the scans and temporal filters of a plan whose output order affects its result. ordered is true
 // if the order of the plan's own output matters.
-func OrderedTemporalFilters(r *Relation, ordered bool) (filters []*TemporalFilter) {
-	switch op := r.Op.(type) {
-	case *Group:
-		ordered = slices.ContainsFunc(op.Calls, mayDependOnOrder)
-	case *Rank, *Over: // the order of arrival breaks ties
-		ordered = true
-	case *ToChangelog:
-		ordered = true
-	case *TemporalFilter:
-		if ordered {
-			filters = append(filters, op)
+func OrderedInputs(root *Relation, ordered bool) (ops []Op) {
+	WalkWith(root, ordered, func(r *Relation, ordered bool) bool {
+		switch op := r.Op.(type) {
+		case *Group:
+			return slices.ContainsFunc(op.Calls, mayDependOnOrder)
+		case *Rank, *Over, *ToChangelog: // the order of arrival breaks ties, or is part of the result
+			return true
+		case *Scan, *TemporalFilter:
+			if ordered {
+				ops = append(ops, op)
+			}
+		}
+		return ordered
+	})
+	return ops
+}
+
+// WalkWith passes a flag from the root of a plan to its leaves. visit returns the flag for the inputs of a relation, and is called
+// once for each flag with which a shared relation is reached.
+func WalkWith(root *Relation, flag bool, visit func(r *Relation, flag bool) bool) {
+	type step struct {
+		r    *Relation
+		flag bool
+	}
+	seen := map[step]bool{}
+	for pending := []step{{root, flag}}; len(pending) > 0; pending = pending[1:] {
+		if next := pending[0]; !seen[next] {
+			seen[next], flag = true, visit(next.r, next.flag)
+			for _, in := range next.r.Op.Inputs() {
+				pending = append(pending, step{in, flag})
+			}
 		}
 	}
-	for _, in := range r.Op.Inputs() {
-		filters = append(filters, OrderedTemporalFilters(in, ordered)...)
-	}
-	return filters
 }
 
 // AwaitedTemporalFilters returns the temporal filters of a plan for whose end a lookup join or a sort waits.

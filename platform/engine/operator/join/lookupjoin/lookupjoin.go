@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/platform/record/timeprecision"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -33,6 +34,8 @@ type Config struct {
 	Key       []string        `json:"key" lineage:"column"` // columns of the input
 	RightKey  []string        `json:"right_key"`
 	Keep      bool            `json:"keep,omitempty"` // keep rows without a match, padded with NULL
+	// Precisions are the declared precisions of the requested times, where they are below microseconds.
+	Precisions []timeprecision.Limit `json:"precisions,omitempty" lineage:"literal"`
 	// Condition refers to the output columns. It can be nil.
 	Condition *expr.Node `json:"condition,omitempty"`
 	// The cache holds up to CacheRows results, each for CacheMs. Zero disables caching.
@@ -109,6 +112,7 @@ type Operator struct {
 	keyer     *batch.Keyer
 	keys      *batch.Builder // of a request
 	format    *packed.Format // of answers
+	precision timeprecision.Truncator
 	cache     *cache
 	out       *batch.Builder
 	pair      *batch.Builder // a row with an answer, for the condition
@@ -136,6 +140,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	wanted, out, err := o.config.output(ctx.Inputs[0])
 	if err != nil {
+		return err
+	}
+	if o.precision, err = timeprecision.New(o.config.Precisions, wanted); err != nil {
 		return err
 	}
 	if o.keyer, err = batch.NewKeyer(ctx.Inputs[0], o.config.Key); err != nil {
@@ -234,6 +241,7 @@ func (o *Operator) answer(b *batch.Batch) error {
 	if rows == nil {
 		return nil
 	}
+	rows = o.precision.Truncate(rows)
 	defer rows.Release()
 	for i, key := range of {
 		o.row = o.format.Append(o.row[:0], rows.Columns, rows.Row(i))
