@@ -37,12 +37,14 @@ const (
 	readsClock   = outside + "current time"
 	droppedState = outside + "dropped state"
 	unpublished  = outside + "sink before publication"
+	reordered    = outside + "changelog without record keys"
 	pendingCalls = outside + "rows wait for an endpoint"
 
 	unfinishedBatch = excluded + "updating result of an unfinished batch job"
 	unreadValues    = excluded + "VALUES has not been read"
 	unevenSources   = excluded + "two sources of a topic have different positions"
 	unevenTasks     = excluded + "the tasks of an operator have different watermarks"
+	unusedOverflow  = excluded + "a value has overflowed that the result may not require"
 	tooManyResults  = excluded + "too many legal results"
 )
 
@@ -79,6 +81,8 @@ func (r *workerRun) compareCheckpoint(published bool) *failure {
 			how = readsClock
 		case slices.ContainsFunc(r.c.Steps, func(s scenario.Step) bool { return s.Action == scenario.Forget }):
 			how = droppedState
+		case r.c.OmitsKeys(scenario.UpdatingTable) && q.Relation.Contains(r.scansChangelog):
+			how = reordered
 		case !published && q.Output != scenario.View:
 			how = unpublished
 		default:
@@ -90,6 +94,10 @@ func (r *workerRun) compareCheckpoint(published bool) *failure {
 		r.reached(string(how))
 	}
 	return nil
+}
+
+func (r *workerRun) scansChangelog(n *model.Relation) bool {
+	return n.Op == model.Scan && r.c.Tables[n.Table].Form == model.Changelog
 }
 
 func (r *workerRun) compareOutput(name string, q scenario.Query) (outcome, *failure) {
@@ -143,6 +151,9 @@ func (r *workerRun) compareAt(at progress, name string, q scenario.Query, got []
 		if tried++; tried == maxLegalResults {
 			return tooManyResults, nil
 		}
+	}
+	if !ev.RequiresOverflows(q.Relation) {
+		return unusedOverflow, nil
 	}
 	return "", failf(first.symptom, "after %d of %d events, at %+v, with %d legal results: %s", len(ev.Events), len(r.stored), at, tried, first.details)
 }

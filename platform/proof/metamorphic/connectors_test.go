@@ -29,9 +29,15 @@ type memoryTopic struct {
 	fetchRows int
 
 	mu         sync.Mutex
-	partitions [][]model.Record
+	partitions [][]storedRecord
 	closed     bool
 	changed    chan struct{}
+}
+
+// storedRecord is a record with its sequence, which orders the records of all partitions.
+type storedRecord struct {
+	model.Record
+	sequence uint64
 }
 
 func (t *memoryTopic) update(change func()) {
@@ -108,7 +114,7 @@ func (r *memoryReader) Next(ctx context.Context) (connector.Fetch, error) {
 	}
 }
 
-func (r *memoryReader) decode(records []model.Record) (fetch connector.Fetch) {
+func (r *memoryReader) decode(records []storedRecord) (fetch connector.Fetch) {
 	b := batch.NewBuilder(r.rows)
 	for _, record := range records {
 		r.next++
@@ -118,13 +124,13 @@ func (r *memoryReader) decode(records []model.Record) (fetch connector.Fetch) {
 			var kinds []batch.Kind
 			kinds, err = changes.DecodeChanges(b, &input)
 			for _, kind := range kinds {
-				b.EndReadChange(0, uint64(r.next), 0, kind)
+				b.EndReadChange(0, record.sequence, 0, kind)
 			}
 		} else if err = r.decoder.Decode(b, &input); err == nil {
-			b.EndRead(0, uint64(r.next), 0)
+			b.EndRead(0, record.sequence, 0)
 		}
 		if err != nil {
-			raw := connector.Raw{Key: record.Key, Value: record.Value, Topic: r.topic.name, Partition: int32(r.partition), Sequence: uint64(r.next)}
+			raw := connector.Raw{Key: record.Key, Value: record.Value, Topic: r.topic.name, Partition: int32(r.partition), Sequence: record.sequence}
 			fetch.Rejected = append(fetch.Rejected, connector.Rejected{Record: raw, Reason: err.Error()})
 		}
 	}
@@ -136,7 +142,7 @@ func (r *memoryReader) decode(records []model.Record) (fetch connector.Fetch) {
 
 // memoryLookup replaces an external table.
 type memoryLookup struct {
-	records []model.Record
+	records []storedRecord
 	key     []string
 	rows    *schema.Schema
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/retractioncheck"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
@@ -59,7 +60,7 @@ func (c *edgeChecker) follow(g *jobgraph.Graph) {
 	for stage, o := range g.Operators() {
 		for input, columns := range o.Inputs {
 			// Until the operator that remembers non-deterministic values, a retraction differs from its row.
-			if !carriesUpserts(g, stage.ID, o, input) && !strings.HasPrefix(o.ID, "remembered.") {
+			if !carriesUpserts(g, stage.ID, o, input) && !precedesCheck(g, stage.ID, o, input) && !strings.HasPrefix(o.ID, "remembered.") {
 				edges[edge{o.ID, columns, input}] = &edgeRows{counts: map[string]int{}, keyOf: map[string]string{}, key: uniqueKey(g, stage.ID, o), signedZero: keepsSignedZero(g, stage.ID, o, input)}
 			}
 		}
@@ -70,10 +71,16 @@ func (c *edgeChecker) follow(g *jobgraph.Graph) {
 	maps.DeleteFunc(c.rows, func(e edge, _ *edgeRows) bool { return edges[e] == nil })
 }
 
+// precedesCheck reports whether an input comes straight from a source, or is that of a retraction check. Unmatched deletes
+// can occur there.
+func precedesCheck(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Operator, input int) bool {
+	return o.Kind == retractioncheck.Kind || anyProducer(g, stage, o, input, func(_ jobgraph.StageID, from *jobgraph.Operator) bool { return from.Kind == source.Kind })
+}
+
 // keepsSignedZero reports whether an input has passed only operators that retract a row as they emitted it.
 func keepsSignedZero(g *jobgraph.Graph, stage jobgraph.StageID, o *jobgraph.Operator, input int) bool {
 	return !anyProducer(g, stage, o, input, func(stage jobgraph.StageID, from *jobgraph.Operator) bool {
-		passes := slices.Contains([]string{calc.Kind, changelognormalize.Kind, temporalfilter.Kind}, from.Kind)
+		passes := slices.Contains([]string{calc.Kind, changelognormalize.Kind, retractioncheck.Kind, temporalfilter.Kind}, from.Kind)
 		return from.Kind != source.Kind && !(passes && keepsSignedZero(g, stage, from, 0))
 	})
 }

@@ -69,18 +69,18 @@ func (noColumns) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 // constants caches the results of evaluate, as functions that return them.
 var constants sync.Map
 
-func constant(template, literal string) (model.Value, bool) {
-	result, _ := constants.LoadOrStore(template+literal, sync.OnceValues(func() (model.Value, bool) { return evaluate(template, literal) }))
+func constant(template, literal string, strict bool) (model.Value, bool) {
+	result, _ := constants.LoadOrStore([3]any{template, literal, strict}, sync.OnceValues(func() (model.Value, bool) { return evaluate(template, literal, strict) }))
 	return result.(func() (model.Value, bool))()
 }
 
-func evaluate(template, literal string) (model.Value, bool) {
+func evaluate(template, literal string, strict bool) (model.Value, bool) {
 	bind := func(argument string) (*expr.Node, *syntax.Error) {
 		e, err := syntax.ParseExpr("COALESCE('=' || " + strings.ReplaceAll(template, "$0", argument) + ", '')")
 		if err != nil {
 			return nil, err
 		}
-		return (&scalar.Binder{Scope: noColumns{}, Zone: "UTC"}).Bind(e)
+		return (&scalar.Binder{Scope: noColumns{}, Zone: "UTC", Strict: strict}).Bind(e)
 	}
 	n, err := bind(literal)
 	if err != nil { // some invalid arguments, such as date patterns, are rejected only if they are constant

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
@@ -24,11 +25,12 @@ import (
 
 // sharedServer runs several cases concurrently, each with its own names.
 type sharedServer struct {
-	topics    weirv1connect.TopicServiceClient
-	pipelines weirv1connect.PipelineServiceClient
-	sql       weirv1connect.QueryServiceClient
-	endpoint  string
-	runs      atomic.Int64
+	topics     weirv1connect.TopicServiceClient
+	pipelines  weirv1connect.PipelineServiceClient
+	sql        weirv1connect.QueryServiceClient
+	savepoints weirv1connect.SavepointServiceClient
+	endpoint   string
+	runs       atomic.Int64
 }
 
 func startServer(t *testing.T) *sharedServer {
@@ -44,16 +46,17 @@ func startServer(t *testing.T) *sharedServer {
 	endpoint := httptest.NewServer(http.HandlerFunc(serveEndpoint))
 	t.Cleanup(endpoint.Close)
 	return &sharedServer{
-		endpoint:  endpoint.URL,
-		topics:    weirv1connect.NewTopicServiceClient(http.DefaultClient, s.URL()),
-		pipelines: weirv1connect.NewPipelineServiceClient(http.DefaultClient, s.URL()),
-		sql:       weirv1connect.NewQueryServiceClient(http.DefaultClient, s.URL()),
+		endpoint:   endpoint.URL,
+		savepoints: weirv1connect.NewSavepointServiceClient(http.DefaultClient, s.URL()),
+		topics:     weirv1connect.NewTopicServiceClient(http.DefaultClient, s.URL()),
+		pipelines:  weirv1connect.NewPipelineServiceClient(http.DefaultClient, s.URL()),
+		sql:        weirv1connect.NewQueryServiceClient(http.DefaultClient, s.URL()),
 	}
 }
 
 func TestPipelinesOnAServer(t *testing.T) {
 	reached := search(t, scenario.Server, testseed.Size(4, 30), 6, startServer(t).run)
-	for _, feature := range []string{"edit", "backfill", "handoff at a topic", "handoff at a view"} {
+	for _, feature := range []string{"edit", "backfill", "restore", "handoff at a topic", "handoff at a view"} {
 		if t.Logf("%s: %d", feature, reached[feature]); reached[feature] == 0 && !t.Failed() && reached["case"] >= 30 {
 			t.Errorf("no case has a %s", feature)
 		}
@@ -209,6 +212,9 @@ func (r *serverRun) publish(events []model.Event) error {
 	records := map[int][]*weirv1.Record{}
 	for _, e := range events {
 		for _, record := range r.contents[e.Table].Apply(e) {
+			if r.c.OmitsKeys(e.Table) && record.Value != nil && e.Row[model.ID].(int64) >= 0 {
+				record.Key = nil
+			}
 			records[e.Table] = append(records[e.Table], &weirv1.Record{Key: negativeZero.ReplaceAll(record.Key, []byte(":0$2")), Value: record.Value})
 		}
 	}
@@ -235,6 +241,8 @@ func (r *serverRun) step(step scenario.Step) error {
 		return r.apply(r.queries, false)
 	case scenario.Edit:
 		return r.edit(step.Queries)
+	case scenario.Savepoint:
+		return r.unlessRefused("savepoint", call(r.ctx, r.savepoints.CreateSavepoint, &weirv1.CreateSavepointRequest{Pipeline: name}))
 	}
 	if err := call(r.ctx, r.pipelines.StopPipeline, &weirv1.StopPipelineRequest{Name: name, Force: step.Action == scenario.Kill}); err != nil {
 		return err
@@ -242,7 +250,22 @@ func (r *serverRun) step(step scenario.Step) error {
 	if err := r.await("the stop", func(p *weirv1.Pipeline) bool { return p.GetState() == "stopped" || p.GetState() == "finished" }); err != nil {
 		return err
 	}
+	if step.Action == scenario.Restore {
+		if err := r.unlessRefused("restore", call(r.ctx, r.savepoints.RestorePipeline, &weirv1.RestorePipelineRequest{Pipeline: name, At: timestamppb.Now()})); err != nil {
+			return err
+		}
+	}
 	return call(r.ctx, r.pipelines.ResumePipeline, &weirv1.ResumePipelineRequest{Name: name})
+}
+
+// unlessRefused returns the error of a request that the server may refuse, as it does a restore that would repeat output.
+func (r *serverRun) unlessRefused(feature string, err error) error {
+	if code := connect.CodeOf(err); code == connect.CodeFailedPrecondition || code == connect.CodeNotFound || code == connect.CodeAborted {
+		r.reached("refused " + feature)
+		return nil
+	}
+	r.reached(feature)
+	return err
 }
 
 // edit applies the queries as a careful user would. The server may reject them, but whatever it accepts must be right.

@@ -51,15 +51,10 @@ func (r *serverRun) compare(ev *model.Evaluator) *failure {
 			f = compareRows(r.names.Output(i), q.Relation.Types, got, q.Rows(ev))
 		}
 		if f != nil {
-			return r.explain(f)
+			return f
 		}
 	}
 	return nil
-}
-
-// explain replaces a failure if a dead letter shows that its cause is known.
-func (r *serverRun) explain(f *failure) *failure {
-	return f
 }
 
 func (r *serverRun) readView(name string, q scenario.Query) (changes []change, err error) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/retractioncheck"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
@@ -121,7 +122,7 @@ func (r *workerRun) deleteAllRows() *failure {
 			return f
 		}
 		return r.requireNoState("state remains without rows", func(o *jobgraph.Operator) bool {
-			return !slices.ContainsFunc(tracer.Upstream(o.ID), func(u *jobgraph.Operator) bool {
+			return (o.Kind != retractioncheck.Kind || r.unmatched == 0) && !slices.ContainsFunc(tracer.Upstream(o.ID), func(u *jobgraph.Operator) bool {
 				topic, _ := lineage.ConnectorOf(u).Options["topic"].(string)
 				return u.Kind == source.Kind && path.Base(topic) != names.Input(scenario.UpdatingTable)
 			})

@@ -50,6 +50,8 @@ type workerRun struct {
 	contents    []model.Contents
 	topics      map[string]*memoryTopic
 	bad         map[string]int // invalid records by topic
+	unmatched   int            // deletes
+	sequence    uint64         // of the last record
 	deletions   []model.Event  // that follow the steps
 	stored      []storedEvent
 	compared    map[string]int // the changes of each sink at the last published checkpoint
@@ -137,7 +139,7 @@ func (r *workerRun) createTopics() {
 	for i := range r.c.Tables {
 		table, name := &r.c.Tables[i], names.Input(i)
 		r.contents = append(r.contents, model.Contents{Table: table})
-		r.topics[name] = &memoryTopic{name: name, fetchRows: r.c.Options.FetchRows, partitions: make([][]model.Record, table.Partitions), changed: make(chan struct{})}
+		r.topics[name] = &memoryTopic{name: name, fetchRows: r.c.Options.FetchRows, partitions: make([][]storedRecord, table.Partitions), changed: make(chan struct{})}
 		for _, row := range table.Rows {
 			r.publish([]model.Event{{Table: i, Row: row}})
 		}
@@ -157,11 +159,23 @@ func (r *workerRun) publish(events []model.Event) {
 	for _, e := range events {
 		topic, id := r.topics[names.Input(e.Table)], int(e.Row[model.ID].(int64))
 		at := split{topic.name, max(id, -id) % len(topic.partitions)}
-		partition, records := &topic.partitions[at.partition], r.contents[e.Table].Apply(e)
+		isKeyless := r.c.OmitsKeys(e.Table) && id >= 0
+		if isKeyless {
+			at.partition = len(r.stored) % len(topic.partitions)
+		}
+		partition, records := &topic.partitions[at.partition], []storedRecord{}
+		for _, record := range r.contents[e.Table].Apply(e) {
+			if r.sequence++; isKeyless && record.Value != nil {
+				record.Key = nil
+			}
+			records = append(records, storedRecord{record, r.sequence})
+		}
 		r.stored = append(r.stored, storedEvent{e, at, len(*partition), len(*partition) + len(records)})
 		topic.update(func() { *partition = append(*partition, records...) })
 		if e.Bad {
 			r.bad[topic.name]++
+		} else if e.Unmatched {
+			r.unmatched++
 		}
 	}
 }

@@ -11,9 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/proof/metamorphic/scenario"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -58,39 +56,6 @@ func (r *workerRun) readsStream() bool {
 		}
 	}
 	return false
-}
-
-// checkDeadLetters requires one dead letter per source for each invalid record, and no others unless a row can fail.
-func (r *workerRun) checkDeadLetters() *failure {
-	canFail := slices.ContainsFunc(r.c.Queries, func(q scenario.Query) bool {
-		return q.Relation.CanFail() || q.Output == scenario.UpsertSink // an intermediate key can be NULL
-	})
-	field := func(row model.Row, name string) model.Value { return row[deadletter.Schema.Index(name)] }
-	undecodable, open := map[[2]string]int{}, 0
-	for _, letter := range r.destination(planner.DeadLetterTopic(names.Pipeline())).written() {
-		key, _ := field(letter.Row, "key").(model.Binary)
-		if id, closes := deadletter.ErrorID([]byte(key), field(letter.Row, "decoded") == true); closes {
-			open--
-		} else if id != "" {
-			open++
-		}
-		if field(letter.Row, "decoded") == false {
-			undecodable[[2]string{field(letter.Row, "operator").(string), field(letter.Row, "topic").(string)}]++
-		} else if reason := field(letter.Row, "reason").(string); !canFail {
-			return failf("dead letter: "+generatedNames.ReplaceAllString(reason, "#"), "%s: %s", field(letter.Row, "operator"), reason)
-		}
-	}
-	// An edit can split an operator that two queries share, or move a condition, and expired state loses changes.
-	edited := slices.ContainsFunc(r.c.Steps, func(s scenario.Step) bool { return s.Action == scenario.Respell || s.Action == scenario.Forget })
-	if open < 0 && !edited && r.c.Options.TTL == "" {
-		return failf("unmatched retraction of an error", "%d more errors were closed than opened", -open)
-	}
-	for source, n := range undecodable {
-		if n != r.bad[source[1]] {
-			return failf("wrong number of dead letters", "%s has %d, want %d", source[0], n, r.bad[source[1]])
-		}
-	}
-	return nil
 }
 
 type viewLoader struct{ *view.Reader }

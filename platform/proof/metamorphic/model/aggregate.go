@@ -45,14 +45,16 @@ func (ev *Evaluator) aggregate(r *Relation, in []Row) []Row {
 			for _, c := range r.Calls {
 				row = append(row, ev.call(c, r.Types[len(row)], group))
 			}
-			return []Row{row}
+			return ev.unlessFailed(row)
 		})
 	})
 }
 
 // call applies an aggregate function, whose result has type t, to rows.
 func (ev *Evaluator) call(c Call, t Type, rows []Row) Value {
-	if rows = ev.matches(c.Filter, nil, rows); c.Column < 0 {
+	before := ev.overflows
+	rows = ev.matches(c.Filter, nil, rows)
+	if ev.avoidable += ev.overflows - before; c.Column < 0 {
 		return int64(len(rows))
 	}
 	var values Row
@@ -75,7 +77,7 @@ func (ev *Evaluator) call(c Call, t Type, rows []Row) Value {
 	case len(values) == 0:
 		return nil
 	}
-	return aggregateValues(c, t, values)
+	return ev.checked(aggregateValues(c, t, values))
 }
 
 func aggregateValues(c Call, t Type, values Row) Value {
@@ -100,8 +102,13 @@ func aggregateValues(c Call, t Type, values Row) Value {
 		}
 		joined := strings.Join(parts, ",")
 		return choose(c.Unordered, int64(len([]rune(joined))), joined)
-	case "SUM", "AVG", Total, StrictTotal:
-		return sum(c.Function == "AVG", t, values)
+	case "AVG":
+		return sum(true, t, values)
+	case "SUM": // the engine marks an overflow with the smallest BIGINT
+		total := sum(false, t, values)
+		return choose(total == int64(math.MinInt64), overflow(math.MinInt64), total)
+	case Total, StrictTotal: // their code wraps around
+		return (&Evaluator{Wraps: true}).checked(sum(false, t, values))
 	}
 	return statistic(c.Function, values)
 }
@@ -124,8 +131,7 @@ func sum(average bool, t Type, values Row) Value {
 		f, _ := total.Float64()
 		return f
 	}
-	whole := new(big.Int).Quo(total.Num(), total.Denom())
-	return wrap(int64(whole.And(whole, new(big.Int).SetUint64(math.MaxUint64)).Uint64()), t)
+	return fit(new(big.Int).Quo(total.Num(), total.Denom()), t)
 }
 
 // statistic returns the median, a variance or a standard deviation of doubles.

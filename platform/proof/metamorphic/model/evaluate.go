@@ -14,10 +14,16 @@ type Evaluator struct {
 	Zone   *time.Location // of windows
 	// Constant evaluates the template of an OpCall for a literal, and reports whether that succeeded. Such functions are
 	// therefore compared only with their own results for a single row.
-	Constant func(template, literal string) (Value, bool)
+	Constant func(template, literal string, strict bool) (Value, bool)
+	// Wraps is set if integers wrap around, as in Flink.
+	Wraps bool
 
 	results map[*Relation][]Row
 	serial  int64 // the last result of a non-deterministic call
+
+	failures             map[*Relation]failures
+	failed               [][]int // the failures.columns of the current node
+	overflows, avoidable int     // how often a value has overflowed, and how often an engine could have skipped that value
 }
 
 // Rows returns the result of a query, which must not be modified. The order is that of arrival, or of a Sort.
@@ -34,6 +40,9 @@ func (ev *Evaluator) Rows(r *Relation) []Row {
 
 // Specified reports whether SQL defines the result. As in Flink, an outermost aggregate of no rows may be missing.
 func (ev *Evaluator) Specified(r *Relation) (specified bool) {
+	if !ev.RequiresOverflows(r) {
+		return false
+	}
 	for ; len(r.Inputs) == 1; r = r.Inputs[0] {
 		if r.Op == Aggregate && r.IsGlobal() && len(ev.Rows(r.Inputs[0])) == 0 {
 			return false
@@ -52,6 +61,10 @@ func (ev *Evaluator) compute(r *Relation) []Row {
 
 // apply returns the result of a node for the rows of its inputs.
 func (ev *Evaluator) apply(r *Relation, in, second []Row) []Row {
+	return ev.noting(r, func() []Row { return ev.operation(r, in, second) })
+}
+
+func (ev *Evaluator) operation(r *Relation, in, second []Row) []Row {
 	switch r.Op {
 	case Scan:
 		return ev.scan(r.Table)
@@ -69,7 +82,7 @@ func (ev *Evaluator) apply(r *Relation, in, second []Row) []Row {
 		return ev.exists(r, in, second)
 	case Subquery:
 		return each(in, func(row Row) []Row {
-			return []Row{extend(row, ev.call(r.Calls[0], r.Types[len(row)], ev.matches(r.Where, row, second)))}
+			return []Row{extend(row, orNull(ev.call(r.Calls[0], r.Types[len(row)], ev.matches(r.Where, row, second))))}
 		})
 	case AsOf:
 		return each(in, func(row Row) []Row { return ev.join(r, []Row{row}, ev.versions(r, row), neverWaits) })
@@ -151,11 +164,9 @@ func (ev *Evaluator) project(exprs []*Expr, in []Row) []Row {
 	return each(in, func(row Row) []Row {
 		out := make(Row, len(exprs))
 		for i, e := range exprs {
-			if out[i] = ev.value(e, row); out[i] == Value(errRow) {
-				return nil
-			}
+			out[i] = ev.value(e, row)
 		}
-		return []Row{out}
+		return ev.unlessFailed(out)
 	})
 }
 

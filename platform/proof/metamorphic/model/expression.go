@@ -69,9 +69,9 @@ var operators = map[string]operator{
 	"coalesce": {flink: "COALESCE($0, $1)", seesNull: true, apply: func(_ Type, a Row) Value { return choose(a[0] != nil, a[0], a[1]) }},
 	"nullif":   {flink: "NULLIF($0, $1)", seesNull: true, apply: func(_ Type, a Row) Value { return choose(equal(a[0], a[1]) == true, nil, a[0]) }},
 
-	"+": arithmetic("+", func(a, b int64) int64 { return a + b }, (*big.Rat).Add),
-	"-": arithmetic("-", func(a, b int64) int64 { return a - b }, (*big.Rat).Sub),
-	"*": arithmetic("*", func(a, b int64) int64 { return a * b }, (*big.Rat).Mul),
+	"+": arithmetic("+", (*big.Rat).Add),
+	"-": arithmetic("-", (*big.Rat).Sub),
+	"*": arithmetic("*", (*big.Rat).Mul),
 	"/": {flink: "($0 / $1)", duckDB: "CASE WHEN $1 = 0 AND $0 IS NOT NULL THEN error('division by zero') ELSE $0 // $1 END", apply: divide},
 	"guarded /": {flink: "CASE WHEN $1 <> 0 THEN $0 / $1 END", duckDB: "($0 // NULLIF($1, 0))", apply: func(t Type, a Row) Value {
 		return choose(a[1] == int64(0), nil, divide(t, a))
@@ -180,12 +180,13 @@ func logic(dominant bool, values ...Value) Value {
 	return choose(slices.Contains(values, nil), nil, !dominant)
 }
 
-func arithmetic(symbol string, integers func(a, b int64) int64, decimals func(z, a, b *big.Rat) *big.Rat) operator {
+func arithmetic(symbol string, exact func(z, a, b *big.Rat) *big.Rat) operator {
 	return operator{flink: "($0 " + symbol + " $1)", apply: func(t Type, a Row) Value {
+		result := exact(new(big.Rat), rational(a[0]), rational(a[1]))
 		if t.Kind == Decimal {
-			return decimals(new(big.Rat), rational(a[0]), rational(a[1]))
+			return result
 		}
-		return wrap(integers(a[0].(int64), a[1].(int64)), t)
+		return fit(result.Num(), t)
 	}}
 }
 
@@ -193,7 +194,7 @@ func divide(t Type, a Row) Value {
 	if a[1] == int64(0) {
 		return errRow
 	}
-	return wrap(a[0].(int64)/a[1].(int64), t)
+	return fit(new(big.Int).Quo(big.NewInt(a[0].(int64)), big.NewInt(a[1].(int64))), t)
 }
 
 // cast converts integers to numbers and strings, decimals to decimals, and strings to integers.
@@ -205,7 +206,7 @@ func cast(t Type, a Row) Value {
 	case int64:
 		switch {
 		case t.Bits() > 0:
-			return wrap(v, t)
+			return fit(big.NewInt(v), t)
 		case t.Kind == Double:
 			return float64(v)
 		case t.Kind == String:
@@ -226,7 +227,7 @@ func (e *Expr) CanFail() bool {
 		e.Op == "cast" && e.Args[0].Type.Kind == String || slices.ContainsFunc(e.Args, (*Expr).CanFail)
 }
 
-// value returns the value of an expression, or errRow.
+// value returns the value of an expression, errRow or errOverflow.
 func (ev *Evaluator) value(e *Expr, row Row) Value {
 	switch e.Op {
 	case OpColumn:
@@ -238,12 +239,20 @@ func (ev *Evaluator) value(e *Expr, row Row) Value {
 	}
 	args := make(Row, len(e.Args))
 	for i, arg := range e.Args {
-		if args[i] = ev.value(arg, row); args[i] == Value(errRow) {
-			return errRow
+		if isSkipped := e.Op == "case" && i > 0 && (args[0] == true) != (i == 1) || e.Op == "coalesce" && args[0] != nil; !isSkipped {
+			args[i] = ev.value(arg, row)
 		}
 	}
+	if at := slices.IndexFunc(args, fails); at >= 0 {
+		switch {
+		case e.Op == "case", e.Op == "coalesce":
+		case e.Op == OpCall, e.Op == "guarded /", operators[e.Op].seesNull, slices.Contains(args, nil):
+			ev.avoidable++
+		}
+		return args[at]
+	}
 	if e.Op == OpCall {
-		v, ok := ev.Constant(e.Template, Flink.Literal(e.Args[0].Type, args[0]))
+		v, ok := ev.Constant(e.Template, Flink.Literal(e.Args[0].Type, args[0]), !ev.Wraps)
 		return choose(ok, v, errRow)
 	}
 	op := operators[e.Op]
@@ -254,5 +263,5 @@ func (ev *Evaluator) value(e *Expr, row Row) Value {
 	if !op.seesNull && slices.ContainsFunc(args, func(v Value) bool { return v == nil }) {
 		return nil
 	}
-	return op.apply(e.Type, args)
+	return ev.checked(op.apply(e.Type, args))
 }

@@ -48,6 +48,8 @@ type Event struct {
 	Row    Row
 	Delete bool `json:",omitempty"`
 	Bad    bool `json:",omitempty"` // the record is truncated, and changes nothing
+	// Unmatched is set for the delete of a row that was never inserted.
+	Unmatched bool `json:",omitempty"`
 }
 
 // Record is a message of a topic. A nil Value is a tombstone.
@@ -69,6 +71,8 @@ func (c *Contents) Apply(e Event) (records []Record) {
 	before, after := "null", "null"
 	if replaced := c.change(e); replaced != nil {
 		before = t.object(replaced, nil)
+	} else if e.Unmatched {
+		before = t.object(e.Row, nil)
 	}
 	if !e.Delete {
 		after = t.object(e.Row, nil)

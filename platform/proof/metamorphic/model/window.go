@@ -122,7 +122,7 @@ func (ev *Evaluator) over(r *Relation, group []Row) (out []Row) {
 			var v Value
 			switch {
 			case c.IsAggregate():
-				v = ev.call(c, r.Types[len(row)], frame(r, group, i))
+				v = orNull(ev.call(c, r.Types[len(row)], frame(r, group, i)))
 			case c.Column < 0:
 				v = rank(c.Function, r.Order, group, i)
 			case c.Function == "LAG" && i > 0:

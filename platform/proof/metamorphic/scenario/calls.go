@@ -78,6 +78,8 @@ func (g *generator) aggregateCall(s stream, ordered, wraps bool) (model.Call, mo
 			if t.Precision = 38; c.Function == "AVG" {
 				t.Scale = max(t.Scale, 6)
 			}
+		} else if c.Function == "SUM" && !g.c.Options.Wraps {
+			t = bigint
 		}
 	case "ARRAY_AGG":
 		c.Unordered, t = !ordered, model.Type{Kind: model.Array, Fields: []model.Type{t}}

@@ -39,6 +39,12 @@ const (
 // Options are the settings that must not affect the results. Zero values are the simplest choices.
 type Options struct {
 	Mode Mode `json:",omitempty"`
+	// Wraps turns strict mode off. It is the only option that changes results, and the types of sums.
+	Wraps bool `json:",omitempty"`
+	// Keyless publishes records without record keys; see Case.OmitsKeys.
+	Keyless bool `json:",omitempty"`
+	// Redeclared makes every second query read its own declarations of the tables.
+	Redeclared bool `json:",omitempty"`
 	// Sentinels closes the last windows with later rows instead of the end of the input.
 	Sentinels bool `json:",omitempty"`
 	// Idleness selects the default policy for partitions without records, instead of waiting for them.
@@ -98,6 +104,8 @@ const (
 	Respell    Action = "respell"    // applies the same queries with the spelling N
 	Age        Action = "age"        // stops the job for N thirds of LongTTL
 	Forget     Action = "forget"     // drops all state except that of sources and sinks, as an edit can
+	Savepoint  Action = "savepoint"  // for a later Restore
+	Restore    Action = "restore"    // to the last savepoint, unless the server refuses that
 	Edit       Action = "edit"       // applies Queries, with a backfill if one is required
 )
 
@@ -111,7 +119,7 @@ type Step struct {
 
 // Evaluator returns the evaluator for the end of the run.
 func (c *Case) Evaluator(now time.Time, functions *Functions) *model.Evaluator {
-	ev := &model.Evaluator{Tables: c.Tables, Now: now.UnixMicro(), Constant: functions.Constant}
+	ev := &model.Evaluator{Tables: c.Tables, Now: now.UnixMicro(), Constant: functions.Constant, Wraps: c.Options.Wraps}
 	ev.Zone = c.Options.zone()
 	for _, step := range c.Steps {
 		if ev.Events = append(ev.Events, step.Events...); step.Action == Age && step.N > 3 {

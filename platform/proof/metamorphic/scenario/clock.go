@@ -139,6 +139,9 @@ func (c *Case) MayFreezeClock() bool {
 	return slices.ContainsFunc(c.Queries, func(q Query) bool { return q.Relation.Contains(unsupported) })
 }
 
+// upsertsByClock reports whether the current time can make a query write a row to a keyed sink again.
+func (q Query) upsertsByClock() bool { return q.Output == UpsertSink && q.ReadsClock() }
+
 func wraps(e *model.Expr) bool {
 	return e.Op == "*" && e.Type.Is(model.Int) && e.Contains(model.OpNow) || slices.ContainsFunc(e.Args, wraps)
 }

@@ -31,7 +31,7 @@ func (g *generator) literal(s stream, t model.Type) *model.Expr {
 	return model.Literal(t, g.nonNull(t))
 }
 
-// expr returns an expression of exactly the type t, which never fails.
+// expr returns an expression of exactly the type t, which fails only if it overflows.
 func (g *generator) expr(s stream, t model.Type, depth int) *model.Expr {
 	same := columnsOf(s.Types, t.Equal)
 	if t.Kind == model.Boolean && (len(same) == 0 || g.oneIn(2)) {
@@ -94,7 +94,7 @@ func (g *generator) compound(s stream, t model.Type, depth int) *model.Expr {
 	return pick(g, choices...)
 }
 
-// anyExpr returns an expression of any type, which never fails.
+// anyExpr returns an expression of any type, which fails only if it overflows.
 func (g *generator) anyExpr(s stream) *model.Expr {
 	decimals := columnsOf(s.Types, func(t model.Type) bool { return t.Is(model.Decimal) && t.Precision <= 18 })
 	t := pick(g, pick(g, s.Types...), pick(g, s.Types...), integer, text, boolean, double)

@@ -6,7 +6,7 @@ import "github.com/weirstream/weir/platform/proof/metamorphic/model"
 type Functions struct {
 	Templates []Template
 	// Constant is model.Evaluator.Constant.
-	Constant func(template, literal string) (model.Value, bool)
+	Constant func(template, literal string, strict bool) (model.Value, bool)
 }
 
 // Template is a call that returns a string.

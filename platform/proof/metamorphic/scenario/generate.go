@@ -85,6 +85,7 @@ func Generate(seed uint64, target Target, functions *Functions) *Case {
 		}
 	}
 	g.c.Steps = append(g.c.Steps, g.steps(events)...)
+	g.addMistakes()
 	return g.c
 }
 

@@ -115,7 +115,7 @@ func (g *generator) tableRow(t *model.Table, id, at int64) model.Row {
 func (g *generator) steps(events []model.Event) (steps []Step) {
 	actions := []Action{Checkpoint, Checkpoint, Checkpoint, Pause, Kill, Rescale, Sleep, Respell}
 	if g.target == Server {
-		actions = []Action{Checkpoint, Kill, Rescale, Sleep, Respell, Edit, Edit, Edit}
+		actions = []Action{Checkpoint, Kill, Rescale, Sleep, Respell, Edit, Edit, Edit, Savepoint, Savepoint, Restore, Restore}
 	}
 	if g.focus == onDroppedState {
 		actions = append(actions, Forget, Forget, Forget, Forget)

@@ -41,7 +41,7 @@ func (g *generator) options() Options {
 		Mode: pick(g, Streaming, Streaming, Streaming, Streaming, Batch, AdHoc), Parallelism: pick(g, 1, 2, 2, 3),
 		Spelling: g.Uint64N(4), Wire: g.oneIn(2), FetchRows: pick(g, 0, 1, 3, 16), LoadSteps: pick(g, 0, 3, 6), Memory: pick(g, "disk", "tiny"),
 	}
-	o.LazyRestore = g.oneIn(2)
+	o.LazyRestore, o.Wraps = g.oneIn(2), g.oneIn(8)
 	if g.focus = g.chooseFocus(); g.focus >= onShortTTL {
 		o.Mode = Streaming
 	}

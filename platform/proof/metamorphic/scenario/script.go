@@ -52,8 +52,9 @@ func (c *Case) script(names Names, pipeline string, queries []Query, output func
 		return name
 	}
 	p := &model.Printer{Sentinels: c.HasSentinels}
+	declaration := ""
 	p.TableName = func(i int) string {
-		return declare(fmt.Sprintf("t%d%s", i, strings.Repeat("_", int(spelling%2))), c.source(names, i))
+		return declare(fmt.Sprintf("t%d%s%s", i, declaration, strings.Repeat("_", int(spelling%2))), c.source(names, i))
 	}
 	p.HandoffName = func(r *model.Relation) string {
 		if r.Kind == "view" {
@@ -65,6 +66,9 @@ func (c *Case) script(names Names, pipeline string, queries []Query, output func
 		p.Spelling = rand.New(rand.NewPCG(spelling, 0))
 	}
 	for i, q := range queries {
+		if c.Options.Redeclared {
+			declaration = strings.Repeat("again", i%2)
+		}
 		switch query := p.Query(q.Relation); q.Output {
 		case Result:
 			statements = append(statements, query+";")
@@ -76,18 +80,19 @@ func (c *Case) script(names Names, pipeline string, queries []Query, output func
 	}
 	statements = append(p.Views, statements...)
 	functions := c.functions(strings.Join(statements, "\n"))
-	return strings.Join(slices.Concat(c.Options.settings(pipeline), tables, functions, statements), "\n") + "\n"
+	return strings.Join(slices.Concat(c.settings(pipeline), tables, functions, statements), "\n") + "\n"
 }
 
-func (o Options) settings(pipeline string) (statements []string) {
+func (c *Case) settings(pipeline string) (statements []string) {
+	o := c.Options
 	set := func(wanted bool, key string, value any) {
 		if wanted {
 			statements = append(statements, fmt.Sprintf("SET '%s' = '%v';", key, value))
 		}
 	}
 	set(true, "pipeline.name", pipeline)
-	set(true, "pipeline.strict", false)       // the model's integers wrap around
-	set(true, "pipeline.allow-inexact", true) // the model has the effects of a TTL, and of conditions that are evaluated once
+	set(o.Wraps, "pipeline.strict", false)
+	set(o.TTL != "" || c.MayFreezeClock() || slices.ContainsFunc(c.Queries, Query.upsertsByClock), "pipeline.allow-inexact", true) // the model has their effects
 	set(o.Mode != Streaming, "execution.runtime-mode", Batch)
 	set(o.Parallelism > 1, "parallelism.default", o.Parallelism)
 	set(!o.Idleness, "table.exec.source.idle-timeout", "0 s")
