@@ -92,10 +92,19 @@ func (w *clientWrite) add(payload []byte) (confirms bool) {
 	if response.Type != server.JSApiConsumerCreateResponseType {
 		return slices.Contains(streamChanges, response.Type)
 	}
-	if response.Config.InMemory || strings.ContainsAny(response.Stream+response.Name, "./\x00") || max(len(response.Stream), len(response.Name)) > server.JSMaxNameLen {
+	if response.Config.InMemory {
 		return false
 	}
-	dir := filepath.Join(server.DEFAULT_GLOBAL_ACCOUNT, "streams", response.Stream, "obs", response.Name)
-	w.files = append(w.files, filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum), filepath.Join(dir, storecheck.ConsumerState), dir, filepath.Dir(dir))
-	return true
+	files := consumerFiles(response.Stream, response.Name)
+	w.files = append(w.files, files...)
+	return files != nil
+}
+
+// consumerFiles returns paths relative to JetStream's directory, or nil for invalid names.
+func consumerFiles(stream, name string) []string {
+	if strings.ContainsAny(stream+name, "./\x00") || max(len(stream), len(name)) > server.JSMaxNameLen {
+		return nil
+	}
+	dir := filepath.Join(server.DEFAULT_GLOBAL_ACCOUNT, "streams", stream, "obs", name)
+	return []string{filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum), filepath.Join(dir, storecheck.ConsumerState), dir, filepath.Dir(dir)}
 }

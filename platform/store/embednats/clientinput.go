@@ -5,6 +5,9 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
+
+	"github.com/nats-io/nats-server/v2/server"
 )
 
 // clientInput passes the input of a client with a token to the server, through a confinement if its grant has an inbox.
@@ -16,6 +19,12 @@ type clientInput struct {
 	consumers   consumerDirectory
 	ended       <-chan struct{}
 	confinement *confinement // nil for a client with all permissions
+	grant       *Grant       // nil until it is known, and for a client without a token
+}
+
+// mayPublish returns false for a client that has not been authenticated yet.
+func (in *clientInput) mayPublish(subject string) bool {
+	return in.granted == nil && (in.grant == nil || slices.ContainsFunc(in.grant.Publish, func(p string) bool { return server.SubjectMatchesFilter(subject, p) }))
 }
 
 func (in *clientInput) Write(chunk []byte) (int, error) {
@@ -26,7 +35,7 @@ func (in *clientInput) Write(chunk []byte) (int, error) {
 		}
 		select {
 		case grant := <-in.granted:
-			if in.granted, chunk = nil, chunk[end:]; grant.Inbox != "" {
+			if in.granted, in.grant, chunk = nil, grant, chunk[end:]; grant.Inbox != "" {
 				in.confinement = newConfinement(grant, in.consumers)
 			}
 		case <-in.ended:

@@ -116,7 +116,7 @@ func (c *consumerCopies) copy(id consumerID, store server.ConsumerStore) error {
 		}
 		err = e.write(storecheck.Stream(c.guard.dir, id.stream), id.name, store)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // otherwise, it is being deleted
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, server.ErrStoreClosed) { // otherwise, it is being deleted
 		return fmt.Errorf("copy consumer %s of stream %s: %w", id.name, id.stream, err)
 	}
 	return nil

@@ -31,17 +31,27 @@ func plainClient(t *testing.T, s *Server, options ...nats.Option) jetstream.JetS
 func TestAConfirmedAcknowledgementSurvivesACrash(t *testing.T) {
 	t.Parallel()
 	r, rng := newGuardRig(t), rand.New(rand.NewPCG(testseed.Next(t), 0))
-	for acknowledged := 0; acknowledged < 40; {
+	acknowledged := 0
+	for range 8 {
 		r.start()
 		r.js = plainClient(t, r.server)
 		count := 1 + rng.IntN(10)
 		r.consume(count)
+		if acknowledged += count; rng.IntN(2) == 0 {
+			acknowledged = 1 + rng.IntN(acknowledged+10)
+			_, err := r.js.Conn().Request("$JS.API.CONSUMER.RESET."+guardedStream+".d", fmt.Appendf(nil, `{"seq":%d}`, acknowledged+1), time.Minute)
+			r.must(err)
+		}
 		copied, err := os.ReadFile(r.path("obs/d/weir-copy"))
 		r.must(err)
 		r.server.Close()
 		r.must(errors.Join(storecheck.Inventory{}.Write(r.dir), os.WriteFile(r.path("obs/d/weir-copy"), copied, 0), os.Remove(r.path("obs/d/o.dat"))))
-		acknowledged += count
-		r.requirePosition(uint64(acknowledged))
+		r.start()
+		consumer, err := r.js.Consumer(t.Context(), guardedStream, "d")
+		r.must(err)
+		if r.server.Close(); consumer.CachedInfo().NumPending != uint64(guardedMessages-acknowledged) || consumer.CachedInfo().NumAckPending != 0 {
+			t.Fatalf("want the position %d: %+v", acknowledged, consumer.CachedInfo())
+		}
 	}
 }
 
@@ -76,6 +86,24 @@ func TestAConsumerSurvivesDamageToAnyOfItsFiles(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestDeletingAConsumerKeepsItsClientsConnected(t *testing.T) {
+	t.Parallel()
+	r := newGuardRig(t)
+	r.start()
+	defer r.server.Close()
+	js := plainClient(t, r.server, nats.NoReconnect())
+	for range 20 {
+		consumer, err := js.CreateConsumer(t.Context(), guardedStream, jetstream.ConsumerConfig{Durable: "d"})
+		r.must(err)
+		batch, err := consumer.Fetch(30)
+		r.must(err)
+		for m := range batch.Messages() {
+			r.must(js.Conn().PublishRequest(m.Reply(), js.Conn().NewRespInbox(), nil))
+		}
+		r.must(js.DeleteConsumer(t.Context(), guardedStream, "d"))
 	}
 }
 

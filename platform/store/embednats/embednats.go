@@ -163,6 +163,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	watching, stop := context.WithCancel(context.Background())
 	out.stop = stop
 	if err = out.answerDisk(o.Cluster != nil); err == nil {
+		out.guardPort(watching, o.Listen != "")
 		err = out.watchStores(watching)
 	}
 	if err != nil {
@@ -174,7 +175,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 			log.log.Warn("cannot adapt the size of message blocks in this NATS version; each active topic can take 8 MiB of memory", "error", err)
 		}
 	})
-	if err := out.openPort(watching, o.Listen); err != nil {
+	if err := out.openPort(o.Listen); err != nil {
 		out.Close()
 		return nil, err
 	}
@@ -232,13 +233,19 @@ func (s *Server) admitClients(ctx context.Context) error {
 	return nil
 }
 
-func (s *Server) openPort(ctx context.Context, address string) error {
-	s.port.consumers = consumerDirectory{conn: s.disk, quotaLocks: new(sync.Map)}
+// guardPort connects the client port with JetStream.
+func (s *Server) guardPort(ctx context.Context, listens bool) {
+	if s.port.consumers = (consumerDirectory{conn: s.disk, quotaLocks: new(sync.Map)}); listens {
+		s.port.reads, s.port.copies = newReadGuard(s.guard, s.port.consumers), s.copies
+		s.recovery.reads = s.port.reads
+		s.background.Go(func() { s.port.reads.run(ctx) })
+	}
+}
+
+func (s *Server) openPort(address string) error {
 	if address == "" {
 		return nil
 	}
-	s.port.reads, s.port.copies = newReadGuard(s.guard, s.port.consumers), s.copies
-	s.background.Go(func() { s.port.reads.run(ctx) })
 	if s.early {
 		return s.port.open(address, nil)
 	}
@@ -330,6 +337,9 @@ func (s *Server) Trouble() string { return s.recovery.trouble() }
 // Close stops the server and returns when its files are closed.
 func (s *Server) Close() {
 	s.port.close()
+	if s.stop != nil {
+		s.port.reads.rewindAll()
+	}
 	if s.disk != nil {
 		s.disk.Close()
 	}

@@ -4,26 +4,16 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"maps"
+	"errors"
+	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-const (
-	ackPrefix = "$JS.ACK."
-	// responseWait is how long a relay remembers a request that has no response.
-	responseWait = 2 * time.Minute
-	// awaitedBytes is the memory of such a request, without its subjects.
-	awaitedBytes = 256
-)
-
-// storedReads are the requests whose responses depend on stored messages. The stream's name follows the prefix.
+// storedReads are the requests whose results depend on stored messages. The stream's name follows the prefix.
 var storedReads = []struct {
 	prefix string
 	// depends returns those sequences, or zeros.
@@ -32,97 +22,80 @@ var storedReads = []struct {
 	{apiPrefix + "DIRECT.GET.", requestedRange},
 	{apiPrefix + "STREAM.MSG.GET.", requestedRange},
 	{apiPrefix + "CONSUMER.CREATE.", snapshotRange},
+	{apiPrefix + "CONSUMER.DURABLE.CREATE.", snapshotRange},
 }
 
-// hold delays a part of the server's output until the client can rely on it. An error ends the connection.
+// consumerChanges precede the stream and the consumer in the requests whose responses do not name the changed consumer.
+var consumerChanges = []string{apiPrefix + "CONSUMER.RESET.", apiPrefix + "CONSUMER.PAUSE.", apiPrefix + "CONSUMER.DELETE."}
+
+var errWithheld = errors.New("a message was withheld")
+
+// hold delays a request or a part of the server's output until the client can rely on the result. An error ends the connection.
 type hold func(context.Context) error
 
-// awaitedResponses has the holds for the responses to a client's requests. Only a response activates one, so a request without
-// permission causes no work. They count as bytes in transit, which limits their number.
-type awaitedResponses struct {
-	mu      sync.Mutex
-	byReply map[string][]awaitedResponse
-	sweptAt time.Time
-}
-
-type awaitedResponse struct {
-	hold  hold
-	bytes int64
-	since time.Time
-}
-
-// await registers the hold for the next message to a reply subject.
-func (r *relay) await(reply string, subjectBytes int, h hold) {
-	a, now := &r.awaited, time.Now()
-	added := int64(awaitedBytes + subjectBytes + len(reply))
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.byReply == nil {
-		a.byReply, a.sweptAt = map[string][]awaitedResponse{}, now
-	}
-	a.byReply[reply] = append(a.byReply[reply], awaitedResponse{h, added, now})
-	if now.Sub(a.sweptAt) > responseWait {
-		a.sweptAt = now
-		maps.DeleteFunc(a.byReply, func(_ string, waiting []awaitedResponse) bool {
-			expired := now.Sub(waiting[len(waiting)-1].since) > responseWait
-			for i := 0; expired && i < len(waiting); i++ {
-				added -= waiting[i].bytes
-			}
-			return expired
-		})
-	}
-	r.port.hold(r, added)
-}
-
-// responded returns the hold for a message to a subject, or nil.
-func (r *relay) responded(subject []byte) hold {
-	a := &r.awaited
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	waiting := a.byReply[string(subject)]
-	switch len(waiting) {
-	case 0:
-		return nil
-	case 1:
-		delete(a.byReply, string(subject))
-	default:
-		a.byReply[string(subject)] = waiting[1:]
-	}
-	r.port.hold(r, -waiting[0].bytes)
-	return waiting[0].hold
-}
-
-// watchRequests returns a scanner for the client's input. It finds the storedReads, and the acknowledgements that request a
-// confirmation.
-func (r *relay) watchRequests() *scanner {
-	var inspected func(payload []byte)
-	p := r.port
-	started := func(subject, reply []byte) bool {
-		if reply == nil || p.reads == nil || len(subject) == 0 || subject[0] != '$' {
-			return false
+func runHolds(ctx context.Context, holds []hold) error {
+	for _, h := range holds {
+		if err := h(ctx); err != nil {
+			return fmt.Errorf("%w: %w", errWithheld, err)
 		}
-		size, replyTo := len(subject), string(reply)
-		if ack, ok := parseAckSubject(subject); ok && p.syncer != nil {
-			id := consumerID{string(ack.stream), string(ack.consumer)}
-			r.await(replyTo, size, func(context.Context) error { return p.copies.confirm(id) })
-		}
-		for _, read := range storedReads {
-			if rest, ok := bytes.CutPrefix(subject, []byte(read.prefix)); ok {
-				stream, _, _ := strings.Cut(string(rest), ".")
-				inspected = func(payload []byte) {
-					if bytes.HasPrefix(payload, []byte("NATS/")) {
-						_, payload, _ = bytes.Cut(payload, []byte("\r\n\r\n"))
-					}
-					if from, to := read.depends(payload); to > 0 {
-						r.await(replyTo, size, func(ctx context.Context) error { return p.reads.checkGet(ctx, stream, from, to) })
-					}
-				}
-				return true
-			}
-		}
+	}
+	return nil
+}
+
+// inputWatch collects the holds for a chunk of the client's input, and registers those for the responses.
+type inputWatch struct {
+	relay  *relay
+	client *clientInput
+	holds  []hold
+	// The stored read whose payload is inspected.
+	stream  string
+	depends func(body []byte) (from, to uint64)
+}
+
+func (w *inputWatch) message(subject, reply []byte) bool {
+	p := w.relay.port
+	if reply == nil || p.reads == nil || len(subject) == 0 || subject[0] != '$' {
 		return false
 	}
-	return &scanner{started: started, response: func(payload []byte) { inspected(payload) }}
+	if ack, ok := parseAckSubject(subject); ok && p.syncer != nil {
+		id := consumerID{string(ack.stream), string(ack.consumer)}
+		w.relay.await(string(reply), len(subject), func(context.Context) error { return p.copies.confirm(id) })
+		return false
+	}
+	call := string(subject)
+	for _, prefix := range consumerChanges {
+		if rest, ok := strings.CutPrefix(call, prefix); ok && p.syncer != nil {
+			stream, name, _ := strings.Cut(rest, ".")
+			w.relay.await(string(reply), len(subject), func(ctx context.Context) error {
+				synced := p.syncer.urgentRound(clientWrite{files: consumerFiles(stream, name)})
+				return errors.Join(p.copies.confirm(consumerID{stream, name}), p.syncer.confirm(ctx, synced))
+			})
+		}
+	}
+	for _, read := range storedReads {
+		if rest, ok := strings.CutPrefix(call, read.prefix); ok {
+			w.stream, _, _ = strings.Cut(rest, ".")
+			w.depends = read.depends
+			return w.client.mayPublish(call)
+		}
+	}
+	return false
+}
+
+func (w *inputWatch) payload(payload []byte) {
+	if bytes.HasPrefix(payload, []byte("NATS/")) {
+		_, payload, _ = bytes.Cut(payload, []byte("\r\n\r\n"))
+	}
+	if from, to := w.depends(payload); to > 0 {
+		stream := w.stream
+		w.holds = append(w.holds, func(ctx context.Context) error { return w.relay.port.reads.checkGet(ctx, stream, from, to) })
+	}
+}
+
+// take returns the holds, and starts the next chunk.
+func (w *inputWatch) take() (holds []hold) {
+	holds, w.holds = w.holds, nil
+	return holds
 }
 
 // requestedRange takes a request for messages, which is empty if its subject names theirs.
@@ -134,49 +107,13 @@ func requestedRange(body []byte) (from, to uint64) {
 	return max(q.Seq, 1), math.MaxUint64
 }
 
-// snapshotRange takes a request for a consumer. The response to a key-value watcher tells it how many keys exist.
+// snapshotRange takes a request for a consumer. With these policies, its start depends on which messages NATS can read.
 func snapshotRange(body []byte) (from, to uint64) {
 	var q server.CreateConsumerRequest
-	if json.Unmarshal(body, &q) == nil && q.Config.DeliverPolicy == server.DeliverLastPerSubject {
+	if json.Unmarshal(body, &q) == nil && (q.Config.DeliverPolicy == server.DeliverLast || q.Config.DeliverPolicy == server.DeliverLastPerSubject) {
 		return 1, math.MaxUint64
 	}
 	return 0, 0
-}
-
-// ackSubject is the reply subject of a message that a consumer has delivered:
-//
-//	$JS.ACK.[<domain>.<account>.]<stream>.<consumer>.<deliveries>.<sequence>.<consumer sequence>.<time>.<pending>
-type ackSubject struct {
-	stream, consumer           []byte
-	sequence, consumerSequence uint64
-	stored                     int64 // in nanoseconds
-	pending                    uint64
-}
-
-func parseAckSubject(subject []byte) (a ackSubject, ok bool) {
-	const shortTokens, longTokens = 7, 9
-	rest, ok := bytes.CutPrefix(subject, []byte(ackPrefix))
-	if !ok {
-		return a, false
-	}
-	var buffer [longTokens][]byte
-	tokens := buffer[:0]
-	for more := true; more && len(tokens) < longTokens; {
-		var token []byte
-		token, rest, more = bytes.Cut(rest, []byte{'.'})
-		tokens = append(tokens, token)
-	}
-	if len(tokens) != shortTokens && len(tokens) != longTokens {
-		return a, false
-	}
-	tokens = tokens[len(tokens)-shortTokens:]
-	number := func(token []byte) uint64 {
-		n, err := strconv.ParseUint(string(token), 10, 63)
-		ok = ok && err == nil
-		return n
-	}
-	a = ackSubject{tokens[0], tokens[1], number(tokens[3]), number(tokens[4]), int64(number(tokens[5])), number(tokens[6])}
-	return a, ok
 }
 
 // outputWatch collects the holds for a chunk of the server's output.

@@ -26,6 +26,8 @@ const (
 	replicaFailedLine = "Stream create failed for"
 	// corruptBlockLine has the path of a block that NATS is about to cut at a corrupt record.
 	corruptBlockLine = "indexCacheBuf corrupt record state in %s"
+	// lookupFailedLine ends with the names of a stream and a consumer, and the reason why a message cannot be delivered again.
+	lookupFailedLine = "Received an error looking up message"
 )
 
 // logger passes the server's lines on to slog. A notice of NATS is what an
@@ -38,6 +40,8 @@ type logger struct {
 	// writeFailed is set from then until JetStream has stopped.
 	writeFailed atomic.Bool
 	unopened    sync.Map // reasons by stream
+	// unreadable has a stream in which a consumer has failed to read a message. NATS repeats the attempt and its line.
+	unreadable chan string
 
 	failOnce sync.Once
 	failed   chan struct{} // closed when an fsync has failed
@@ -48,7 +52,7 @@ func newLogger(log *slog.Logger) *logger {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	return &logger{log: log, fatal: make(chan string, 1), marked: make(chan string, 1), failed: make(chan struct{})}
+	return &logger{log: log, fatal: make(chan string, 1), marked: make(chan string, 1), unreadable: make(chan string, 1), failed: make(chan struct{})}
 }
 
 func (l *logger) Noticef(format string, v ...any) { l.log.Debug(fmt.Sprintf(format, v...)) }
@@ -78,12 +82,18 @@ func (l *logger) whyUnopened(stream string) any {
 	return reason
 }
 
-// Errorf looks for failed syncs and write errors.
+// Errorf looks for failed syncs, write errors and unreadable messages.
 func (l *logger) Errorf(format string, v ...any) {
 	line := fmt.Sprintf(format, v...)
 	l.log.Error(line)
 	if l.checkErrors(v...); strings.Contains(format, writeErrorLine) {
 		l.mark(line)
+	}
+	if strings.Contains(format, lookupFailedLine) && len(v) >= 3 {
+		select {
+		case l.unreadable <- fmt.Sprint(v[len(v)-3]):
+		default:
+		}
 	}
 }
 

@@ -125,7 +125,7 @@ func (p *clientPort) serve(ctx context.Context, conn net.Conn) {
 		return
 	}
 	defer p.remove(r)
-	if err := r.run(ctx); errors.Is(err, errSlowClient) || errors.Is(err, errNamespaceFull) || errors.Is(err, errDamaged) {
+	if err := r.run(ctx); errors.Is(err, errSlowClient) || errors.Is(err, errNamespaceFull) || errors.Is(err, errWithheld) {
 		p.log.Warn("closed the connection of a NATS client", "client", conn.RemoteAddr().String(), "error", err)
 	} else {
 		p.log.Debug("a NATS client has disconnected", "client", conn.RemoteAddr().String(), "error", err)

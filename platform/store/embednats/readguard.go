@@ -58,6 +58,13 @@ type guardedReader struct {
 	verifiedAt    time.Time
 }
 
+// forgetOutdated drops the position if other servers have passed the consumer's deliveries for some time.
+func (r *guardedReader) forgetOutdated(c *server.ConsumerInfo) {
+	if c.Config.AckPolicy != server.AckNone && c.AckFloor.Consumer > r.delivery && time.Since(r.deliveredAt) > maxSilence {
+		r.passed = 0
+	}
+}
+
 // deliveries summarizes some messages of a consumer.
 type deliveries struct {
 	consumerID
@@ -161,9 +168,7 @@ func (g *readGuard) verifyDeliveries(ctx context.Context, r *guardedReader, d *d
 	if c == nil {
 		return err
 	}
-	if c.Config.AckPolicy != server.AckNone && c.AckFloor.Consumer > r.delivery && time.Since(r.deliveredAt) > maxSilence {
-		r.passed = 0 // other servers have passed the deliveries since then
-	}
+	r.forgetOutdated(c)
 	q := verification.Request{Stream: d.stream, From: from, To: d.last}
 	if r.passed == 0 {
 		q = firstRange(c, d)
@@ -201,13 +206,13 @@ func firstRange(c *server.ConsumerInfo, d *deliveries) verification.Request {
 		q.Since = *c.Config.OptStartTime
 	case policy == server.DeliverNew:
 		q.Since = c.Created
-	case policy == server.DeliverLast: // a later message may have been the last one
-		q.From, q.To = d.first, math.MaxUint64
+	case policy == server.DeliverLast: // its creation has verified the rest
+		q.From = d.first
 	}
 	return q
 }
 
-// checkGet returns an error if a range is damaged on a server that may have responded to a request for stored messages.
+// checkGet returns an error if a range is damaged on a server that may respond to a request for stored messages.
 func (g *readGuard) checkGet(ctx context.Context, stream string, from, to uint64) error {
 	if g.guard.options.Cluster == nil && g.guard.streamStore(stream) == nil { // the response is an error
 		return nil
@@ -220,7 +225,7 @@ func (g *readGuard) checkGet(ctx context.Context, stream string, from, to uint64
 	if err := g.verify(ctx, r, verification.Request{Stream: stream, From: from, To: to}, g.replicaServers(stream)...); errors.Is(err, errDamaged) || ctx.Err() != nil {
 		return err
 	}
-	return nil // a server without the open stream has not responded either
+	return nil // a server without the open stream does not respond either
 }
 
 // replicaServers returns the names of the running servers that have a stream.

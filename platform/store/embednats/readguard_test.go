@@ -81,12 +81,12 @@ type plainReader struct {
 	read func(ctx context.Context, js jetstream.JetStream, got func(sequence uint64, subject string, data []byte)) error
 }
 
-func consumerReader(step uint64, config jetstream.ConsumerConfig) plainReader {
+func consumerReader(step uint64, batchSize int, config jetstream.ConsumerConfig) plainReader {
 	return plainReader{step, func(ctx context.Context, js jetstream.JetStream, got func(uint64, string, []byte)) error {
 		consumer, err := js.CreateOrUpdateConsumer(ctx, "S", config)
 		for last := uint64(0); err == nil && last+step <= plainMessages; {
 			var batch jetstream.MessageBatch
-			if batch, err = consumer.Fetch(7, jetstream.FetchMaxWait(time.Second)); err != nil {
+			if batch, err = consumer.Fetch(batchSize, jetstream.FetchMaxWait(time.Second)); err != nil {
 				break
 			}
 			for m := range batch.Messages() {
@@ -117,10 +117,11 @@ func getReader(get func(context.Context, jetstream.Stream, uint64) (*jetstream.R
 }
 
 var plainReaders = map[string]plainReader{
-	"durable":   consumerReader(1, jetstream.ConsumerConfig{Durable: "d", AckWait: time.Second}),
-	"filtered":  consumerReader(3, jetstream.ConsumerConfig{Durable: "d", AckWait: time.Second, FilterSubject: "s.0.*"}),
-	"ephemeral": consumerReader(1, jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy, InactiveThreshold: time.Minute}),
-	"snapshot":  consumerReader(1, jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy, InactiveThreshold: time.Minute, DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy, FilterSubject: "s.>"}),
+	"durable":   consumerReader(1, 7, jetstream.ConsumerConfig{Durable: "d", AckWait: time.Second}),
+	"greedy":    consumerReader(1, 1000, jetstream.ConsumerConfig{Durable: "d", AckWait: time.Second}), // its request outlasts a reset
+	"filtered":  consumerReader(3, 7, jetstream.ConsumerConfig{Durable: "d", AckWait: time.Second, FilterSubject: "s.0.*"}),
+	"ephemeral": consumerReader(1, 7, jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy, InactiveThreshold: time.Minute}),
+	"snapshot":  consumerReader(1, 7, jetstream.ConsumerConfig{AckPolicy: jetstream.AckNonePolicy, InactiveThreshold: time.Minute, DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy, FilterSubject: "s.>"}),
 	"sequence": getReader(func(ctx context.Context, s jetstream.Stream, i uint64) (*jetstream.RawStreamMsg, error) {
 		return s.GetMsg(ctx, i)
 	}),
@@ -177,6 +178,7 @@ func TestDamageInTheLastMessageOfAReaderIsFound(t *testing.T) {
 	const intact, damaged = 3, 150 // in different blocks
 	for name, config := range map[string]jetstream.ConsumerConfig{
 		"durable": {Durable: "d", FilterSubjects: []string{plainMessage(intact).Subject, plainMessage(damaged).Subject}},
+		"last":    {Name: "d", DeliverPolicy: jetstream.DeliverLastPolicy, FilterSubject: plainMessage(damaged).Subject},
 		"watcher": {DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy, FilterSubject: plainMessage(damaged).Subject},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -202,6 +204,35 @@ func TestDamageInTheLastMessageOfAReaderIsFound(t *testing.T) {
 				t.Errorf("found no damage: %v", ctx.Err())
 			}
 		})
+	}
+}
+
+func TestDamageInAMessageThatAwaitsRedeliveryIsFound(t *testing.T) {
+	t.Parallel()
+	r := &guardRig{T: t, dir: t.TempDir()}
+	r.start()
+	r.must(publishPlain(t.Context(), r.js, 1))
+	consumer, err := r.js.CreateConsumer(t.Context(), "S", jetstream.ConsumerConfig{Durable: "d", AckWait: time.Millisecond})
+	r.must(err)
+	_, err = consumer.Next()
+	r.must(err)
+	r.server.Close()
+	restore := damageMessage(t, r.dir, 1, recordFaults["payload"])
+	r.start() // the shutdown records the checksum of the damaged block
+	r.server.Close()
+	r.must(restore())
+	r.requireNoDamage()
+
+	damageMessage(t, r.dir, 1, recordFaults["payload"])
+	r.start()
+	defer r.server.Close()
+	for end := time.Now().Add(time.Minute); len(r.server.guard.known()) == 0; {
+		if time.Now().After(end) {
+			t.Fatal("found no damage")
+		}
+		if consumer, err := r.js.Consumer(t.Context(), "S", "d"); err == nil {
+			consumer.Next(jetstream.FetchMaxWait(time.Second))
+		}
 	}
 }
 
@@ -262,7 +293,7 @@ func TestTheSumsReportNoChangeByNATS(t *testing.T) {
 
 func TestAPlainClientOfThreeServersReadsEverythingDespiteADamagedReplica(t *testing.T) {
 	testseed.SkipUnlessFull(t)
-	for _, name := range []string{"filtered", "ephemeral", "key"} {
+	for _, name := range []string{"greedy", "filtered", "ephemeral", "key"} {
 		t.Run(name, func(t *testing.T) {
 			r, reader := newClusterRig(t), plainReaders[name]
 			js, _ := jetstream.New(connect(t, r.servers[0]))

@@ -31,6 +31,7 @@ const (
 type recovery struct {
 	guard  *storeGuard
 	copies *consumerCopies
+	reads  *readGuard // nil without a client port
 	log    *logger
 	admit  func(context.Context) error // lets the clients reconnect
 
@@ -133,6 +134,7 @@ func (r *recovery) run(ctx context.Context) {
 // again restarts the server, which reads the streams from their files.
 func (r *recovery) again(ctx context.Context) error {
 	if r.guard.launcher.get().Running() {
+		r.reads.rewindAll()
 		if err := r.guard.launcher.disconnect(); err != nil {
 			return fmt.Errorf("disconnect the clients: %w", err)
 		}

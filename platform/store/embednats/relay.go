@@ -82,7 +82,7 @@ func (r *relay) run(ctx context.Context) error {
 		uploaded := make(chan struct{})
 		copies.Go(func() {
 			defer close(uploaded)
-			r.endUpload(server, r.upload(&clientInput{server: server, granted: r.granted, ended: ctx.Done(), consumers: r.port.consumers}, client))
+			r.endUpload(server, r.upload(ctx, &clientInput{server: server, granted: r.granted, ended: ctx.Done(), consumers: r.port.consumers}, client))
 		})
 		if err = r.deliver(ctx, client); errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) {
 			select { // the client has left, but its last messages can still be in the socket's buffer
@@ -169,10 +169,14 @@ func readChunks(from io.Reader, use func(chunk []byte) error) error {
 
 // upload copies the client's input to the server, which allocates a whole message when the message starts. It returns nil if
 // the server has closed the connection, because its last output can contain the reason.
-func (r *relay) upload(server io.Writer, client net.Conn) error {
-	input, held := r.watchRequests(), 0
-	err := readChunks(client, func(chunk []byte) error {
+func (r *relay) upload(ctx context.Context, server *clientInput, client net.Conn) error {
+	watch, held := inputWatch{relay: r, client: server}, 0
+	input := scanner{started: watch.message, response: watch.payload}
+	pass := func(chunk []byte) error {
 		if err := input.scan(chunk); err != nil {
+			return err
+		}
+		if err := runHolds(ctx, watch.take()); err != nil {
 			return err
 		}
 		size := min(input.incomplete(), MaxPayloadBytes)
@@ -191,6 +195,15 @@ func (r *relay) upload(server io.Writer, client net.Conn) error {
 		}
 		held = size
 		return client.SetReadDeadline(deadline)
+	}
+	err := readChunks(client, func(chunk []byte) error {
+		if end := bytes.IndexByte(chunk, '\n') + 1; server.granted != nil && end > 0 { // the first line determines the permissions
+			if err := pass(chunk[:end]); err != nil {
+				return err
+			}
+			chunk = chunk[end:]
+		}
+		return pass(chunk)
 	})
 	if errors.Is(err, io.ErrClosedPipe) {
 		return nil
@@ -260,8 +273,8 @@ func (p *page) accepts(synced *confirmation) bool {
 func (r *relay) deliver(ctx context.Context, client net.Conn) error {
 	for {
 		p, err := r.next(ctx)
-		for i := 0; err == nil && i < len(p.holds); i++ {
-			err = p.holds[i](ctx)
+		if err == nil {
+			err = runHolds(ctx, p.holds)
 		}
 		if err != nil {
 			return err

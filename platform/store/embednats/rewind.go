@@ -8,10 +8,36 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 )
 
-// pauseYears makes a pause last until a user ends it.
-const pauseYears = 100
+const (
+	// rewindPause keeps waiting requests from skipping the message again, until the stream is offline or another replica leads.
+	rewindPause = 5 * time.Second
+	// pauseYears makes a pause last until a user ends it.
+	pauseYears = 100
+)
+
+// rewindAll precedes a stop of JetStream, after which the damaged files can be replaced. It covers the deliveries that have
+// not been checked yet, or whose client has left. g can be nil.
+func (g *readGuard) rewindAll() {
+	if g == nil {
+		return
+	}
+	damaged := g.guard.known()
+	for _, id := range g.readers.Keys() {
+		if id.name == "" || damaged[storecheck.Stream(g.guard.dir, id.stream)] == nil || g.guard.streamStore(id.stream) == nil {
+			continue
+		}
+		r := g.lock(id)
+		if c, _ := g.api.info(id); c != nil && c.Delivered.Stream > r.passed && (c.Cluster == nil || c.Cluster.Leader == g.guard.launcher.get().Name()) {
+			r.forgetOutdated(c)
+			g.rewind(c, r.passed)
+		}
+		r.mu.Unlock()
+	}
+}
 
 // rewind moves a consumer off a damaged replica, and back before the messages that it may have skipped. Those follow passed,
 // unless that is 0. A consumer without acknowledgements loses the messages in transit anyway, and its client starts a new one.
@@ -25,6 +51,9 @@ func (g *readGuard) rewind(c *server.ConsumerInfo, passed uint64) {
 		return response.ResetSeq, errors.Join(err, response.ToError())
 	}
 	if c.Config.AckPolicy != server.AckNone {
+		if until := time.Now().Add(rewindPause); c.Config.PauseUntil == nil || c.Config.PauseUntil.Before(until) {
+			_, _ = call(server.JSApiConsumerPauseT, server.JSApiConsumerPauseRequest{PauseUntil: until}) // the reset fails too
+		}
 		// The first reset returns to the oldest pending message, but acknowledgements can have moved that past the gap.
 		resetTo, err := call(server.JSApiConsumerResetT, server.JSApiConsumerResetRequest{})
 		if err == nil && passed > 0 && resetTo > passed+1 {

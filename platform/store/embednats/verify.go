@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -47,6 +48,16 @@ func (s *Server) serveVerification(ctx context.Context) error {
 			}
 		})
 	}
+	s.background.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case stream := <-s.guard.log.unreadable: // the server reports any damage
+				_, _ = verification.AskAll(ctx, s.disk, s.guard.verifyName(), verification.Request{Stream: stream, To: math.MaxUint64})
+			}
+		}
+	})
 	_, err := s.disk.Subscribe(verification.Subject(s.guard.verifyName()), func(m *nats.Msg) {
 		select {
 		case requests <- m:

@@ -192,9 +192,19 @@ func (s Store) compare(files map[string]*listedFile) error {
 		if err != nil {
 			return err
 		}
-		if crc32.ChecksumIEEE(content[:min(want.Size, int64(len(content)))]) != *want.CRC {
+		if crc32.ChecksumIEEE(content[:min(want.Size, int64(len(content)))]) != *want.CRC && !s.isIntactBlock(name) {
 			return damagef("%s is corrupt: its checksum has changed since the last shutdown", path)
 		}
 	}
 	return nil
+}
+
+// isIntactBlock accepts a block that was damaged at the shutdown, and has been restored since.
+func (s Store) isIntactBlock(name string) bool {
+	n, ok := blockfile.Number(filepath.Base(name))
+	if !ok {
+		return false
+	}
+	b, err := s.scanBlock(n)
+	return err == nil && b.holes == nil
 }
