@@ -102,7 +102,7 @@ func (a *app) restore(ctx context.Context, c *clients, request *weirv1.RestorePi
 		return err
 	case !request.GetAllowDataLoss():
 		return usageError(fmt.Errorf("cannot save the current state of pipeline %s, which is now stopped: %s", name, refusal.Message()),
-			"add --allow-data-loss to discard that state, or run weir pipeline resume "+name)
+			"add --allow-data-loss to discard that state, or run weir pipeline resume %s", name)
 	default: // a restore must also work if the current state is damaged
 		a.warn([]string{"the current state is discarded without a savepoint: " + refusal.Message()})
 	}
