@@ -1,10 +1,13 @@
 package embednats
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/store/embednats/storecheck"
 )
 
@@ -228,5 +232,61 @@ func TestIntendedRemovalsAreNotDamage(t *testing.T) {
 				r.requireNoDamage()
 			})
 		}
+	}
+}
+
+// The restart that follows the report must not take the cut for an interrupted write.
+func TestABlockThatIsCutWhileTheServerRunsKeepsItsStreamOffline(t *testing.T) {
+	for block := range 4 {
+		t.Run(fmt.Sprint(block+1), func(t *testing.T) {
+			t.Parallel()
+			r, rng := &guardRig{T: t, dir: t.TempDir()}, rand.New(rand.NewPCG(testseed.Next(t), 0))
+			r.start()
+			r.must(errors.Join(publishPlain(t.Context(), r.js, 1), r.server.Sync(t.Context())))
+			path := filepath.Join(string(storecheck.Stream(r.dir, "S")), "msgs", fmt.Sprint(block+1, ".blk"))
+			original, err := os.ReadFile(path)
+			r.must(errors.Join(err, os.Truncate(path, rng.Int64N(int64(len(original))))))
+			_, _, err = r.server.Defects(t.Context(), true)
+			r.server.Close()
+			r.must(err)
+			r.start()
+			defects, _, err := r.server.Defects(t.Context(), false)
+			if r.server.Close(); err != nil || len(defects) != 1 {
+				t.Fatalf("found %v after a restart: %v", defects, err)
+			}
+			r.must(os.WriteFile(path, original, 0))
+			r.requireNoDamage()
+		})
+	}
+}
+
+func TestAnIntactConfigurationOutlastsItsChecksumFile(t *testing.T) {
+	t.Parallel()
+	r, rng := &guardRig{T: t, dir: t.TempDir()}, rand.New(rand.NewPCG(testseed.Next(t), 0))
+	r.start()
+	r.must(publishPlain(t.Context(), r.js, 1))
+	r.server.Close()
+	sum, config := filepath.Join(string(storecheck.Stream(r.dir, "S")), "meta.sum"), filepath.Join(string(storecheck.Stream(r.dir, "S")), "meta.inf")
+	original, err := os.ReadFile(sum)
+	r.must(err)
+	changed := slices.Clone(original)
+	changed[rng.IntN(len(changed))] ^= byte(1 + rng.IntN(255))
+	for _, fault := range []func() error{
+		func() error { return os.Remove(sum) },
+		func() error { return os.Truncate(sum, rng.Int64N(int64(len(original)))) },
+		func() error { return os.WriteFile(sum, changed, 0) },
+		func() error { return os.Rename(config, config+".tmp") }, // a crash during an update
+	} {
+		r.must(fault())
+		r.start()
+		stream, err := r.js.Stream(t.Context(), "S")
+		if r.server.Close(); err != nil || stream.CachedInfo().State.Msgs != plainMessages {
+			t.Fatalf("the stream is incomplete: %v", err)
+		}
+	}
+	text, err := os.ReadFile(config)
+	r.must(errors.Join(err, os.WriteFile(config, bytes.Replace(text, []byte("127000"), []byte("107000"), 1), 0)))
+	if repaired, err := Repair(r.dir, false); err != nil || len(repaired) != 1 || !strings.Contains(repaired[0].Cause, "create the stream again") {
+		t.Errorf("repaired %v: %v", repaired, err)
 	}
 }

@@ -27,6 +27,8 @@ const (
 	probeName  = ".weir-probe"
 )
 
+const restartsForDamage = "a stream is damaged"
+
 // recovery restarts the server after a write error, when a stream is damaged, or when JetStream has disabled itself.
 type recovery struct {
 	guard  *storeGuard
@@ -49,6 +51,9 @@ func (r *recovery) trouble() string {
 	defer r.mu.Unlock()
 	if r.why == "" {
 		return ""
+	}
+	if r.why == restartsForDamage {
+		return "JetStream is restarting to take a damaged stream offline, or to replace its replica"
 	}
 	return fmt.Sprintf("streams have been rejecting messages since %s: %s; they recover automatically when %d KiB can be written to %s",
 		r.since.UTC().Format(time.RFC3339), r.why, probeBytes>>10, r.guard.dir)
@@ -84,7 +89,7 @@ func (r *recovery) run(ctx context.Context) {
 				}
 				continue
 			}
-			r.set("a stream is damaged")
+			r.set(restartsForDamage)
 			last = time.Time{}
 		case <-watch.C:
 			r.guard.known() // records the deletion of a damaged stream

@@ -51,6 +51,9 @@ func Repair(dataDir string, dryRun bool) (repaired []Repaired, err error) {
 			continue
 		}
 		r := Repaired{Stream: store.Name(), Cause: damaged[store].Cause}
+		if _, valid := store.Config(); !valid && !storecheck.IsTopic(r.Stream) {
+			r.Cause += "; after the repair, create the stream again with its earlier limits, which keeps its messages"
+		}
 		if !dryRun {
 			if r.Missing, err = salvage(store, damaged[store], inventory[r.Stream]); err == nil {
 				delete(inventory, r.Stream)

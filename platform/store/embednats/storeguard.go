@@ -159,6 +159,11 @@ func (g *storeGuard) checkStore(store storecheck.Store, listing *storecheck.List
 		}
 		return store.RestoreConsumers()
 	}
+	if !storecheck.IsTopic(store.Name()) { // the catalog has the configuration of a topic
+		if err := store.RestoreConfig(); err != nil {
+			return err
+		}
+	}
 	if _, valid := store.Config(); !valid && store.HasRecords() && !store.AwaitsCreation() && (g.opened || !storecheck.IsTopic(store.Name())) {
 		return &storecheck.Damage{Cause: fmt.Sprintf("the configuration in %s/%s is missing or corrupt", store, server.JetStreamMetaFile)}
 	}

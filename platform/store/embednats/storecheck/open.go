@@ -1,6 +1,7 @@
 package storecheck
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"math"
@@ -134,7 +135,7 @@ func (o Open) check(numbers []uint64, want Range, limit int, scan func(Store, ui
 			return 0, err
 		}
 		if b.holes != nil && (!b.holes[0].open || i < len(numbers)-1) { // NATS may be appending to the last block
-			return 0, o.Store.holeDamage(b, b.holes[0])
+			return 0, o.holeDamage(b, max(through, want.From-1))
 		}
 		if runs, through = append(runs, b.runs...), max(through, b.last()); through >= want.From {
 			if !b.cached {
@@ -157,6 +158,28 @@ func (o Open) check(numbers []uint64, want Range, limit int, scan func(Store, ui
 		}
 	}
 	return through, o.CheckLost(state)
+}
+
+// holeDamage describes the first hole of a block whose messages follow a sequence. For a truncation, it names a lost message,
+// because the next start could take the cut for an interrupted write.
+func (o Open) holeDamage(b block, after uint64) *Damage {
+	d := o.Store.holeDamage(b, b.holes[0])
+	if !b.holes[0].open {
+		return d
+	}
+	state := o.fullState()
+	if lost, ok := errors.AsType[*Damage](o.CheckLost(state)); ok {
+		d.Missing = lost.Missing
+		return d
+	}
+	next := max(cmp.Or(b.last(), after)+1, state.FirstSeq)
+	for i, _ := slices.BinarySearch(state.Deleted, next); i < len(state.Deleted) && state.Deleted[i] == next; i++ {
+		next++
+	}
+	if next <= state.LastSeq {
+		d.Missing = Range{next, next}
+	}
+	return d
 }
 
 // fullState lacks the deleted and the lost messages if there are too many for a quick check.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/weirstream/weir/platform/base/durable"
 	"github.com/weirstream/weir/platform/store/embednats/blockfile"
 )
 
@@ -109,6 +110,32 @@ func (s Store) Config() (c server.StreamConfig, valid bool) {
 	text, _ := os.ReadFile(s.path(server.JetStreamMetaFile)) // handled like an empty file
 	sum, _ := os.ReadFile(s.path(server.JetStreamMetaFileSum))
 	return c, json.Unmarshal(text, &c) == nil && string(sum) == s.configSum(text)
+}
+
+// RestoreConfig repairs a closed stream's configuration if that is provably intact. NATS completes an update from a staged file
+// that matches the checksum. A changed configuration has an unrelated checksum, so a checksum that is missing, incomplete or
+// wrong in one character is itself damaged.
+func (s Store) RestoreConfig() error {
+	if _, valid := s.Config(); valid {
+		return nil
+	}
+	sum, _ := os.ReadFile(s.path(server.JetStreamMetaFileSum)) // handled like an empty file
+	staged := s.path(server.JetStreamMetaFile + ".tmp")
+	if text, err := os.ReadFile(staged); err == nil && string(sum) == s.configSum(text) {
+		return move(staged, s.path(server.JetStreamMetaFile))
+	}
+	var c server.StreamConfig
+	text, _ := os.ReadFile(s.path(server.JetStreamMetaFile)) // likewise
+	want, wrong := s.configSum(text), 0
+	for i := range min(len(sum), len(want)) {
+		if sum[i] != want[i] {
+			wrong++
+		}
+	}
+	if damaged := wrong == 0 || wrong == 1 && len(sum) == len(want); !damaged || json.Unmarshal(text, &c) != nil || c.Name != s.Name() {
+		return nil //nolint:nilerr // the checks report the configuration
+	}
+	return durable.Replace(s.path(server.JetStreamMetaFileSum), strings.NewReader(want), 0o600)
 }
 
 func (s Store) configSum(text []byte) string {
