@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -230,7 +231,17 @@ func (r *serverRun) step(step scenario.Step) error {
 	name := r.names.Pipeline()
 	switch step.Action {
 	case scenario.Publish:
-		return r.publish(step.Events)
+		// A request does not keep its order across partitions, and a tombstone always has a record key.
+		size := len(step.Events)
+		if r.c.Options.Keyless {
+			size = 1
+		}
+		for events := range slices.Chunk(step.Events, max(size, 1)) {
+			if err := r.publish(events); err != nil {
+				return err
+			}
+		}
+		return nil
 	case scenario.Rescale:
 		return call(r.ctx, r.pipelines.RescalePipeline, &weirv1.RescalePipelineRequest{Name: name, Parallelism: uint32(step.N)})
 	case scenario.Sleep: // some pipelines never sleep

@@ -18,6 +18,9 @@ func (g *generator) addMistakes() {
 	// The spelling determines which queries share a view, and so which declarations they read.
 	respells := slices.ContainsFunc(g.c.Steps, func(s Step) bool { return s.Action == Respell })
 	o.Keyless, o.Redeclared = g.oneIn(4), len(g.c.LastQueries()) > 1 && !respells && g.oneIn(2)
+	if at := slices.IndexFunc(g.c.Steps, func(s Step) bool { return s.Action == Restore }); at > 0 {
+		g.c.Steps = slices.Insert(g.c.Steps, 1+g.IntN(at), Step{Action: Savepoint})
+	}
 	if !g.oneIn(3) || g.c.ForwardsChangelog() {
 		return
 	}
