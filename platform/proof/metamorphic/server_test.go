@@ -2,6 +2,7 @@ package metamorphic
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -248,8 +249,13 @@ func (r *serverRun) step(step scenario.Step) error {
 		start := time.Now()
 		return r.await("sleep", func(p *weirv1.Pipeline) bool { return p.GetAsleepSince() != nil || time.Since(start) > 2*time.Second })
 	case scenario.Respell:
+		previous := r.spelling
 		r.spelling = uint64(step.N)
-		return r.apply(r.queries, false)
+		err := r.apply(r.queries, false)
+		if connect.CodeOf(err) == connect.CodeFailedPrecondition && repeatsAJoin(r.queries) { // see isMerged
+			r.spelling, err = previous, nil
+		}
+		return err
 	case scenario.Edit:
 		return r.edit(step.Queries)
 	case scenario.Savepoint:
@@ -289,4 +295,20 @@ func (r *serverRun) edit(queries []scenario.Query) error {
 	}
 	r.reached("rejected edit")
 	return nil
+}
+
+// repeatsAJoin reports whether two queries contain the same operation with two inputs.
+func repeatsAJoin(queries []scenario.Query) (found bool) {
+	first := map[string]int{}
+	for i, q := range queries {
+		q.Relation.Walk(func(r *model.Relation) {
+			if text, _ := json.Marshal(r); len(r.Inputs) > 1 {
+				if _, seen := first[string(text)]; !seen {
+					first[string(text)] = i
+				}
+				found = found || first[string(text)] != i
+			}
+		})
+	}
+	return found
 }
