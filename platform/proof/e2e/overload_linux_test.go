@@ -53,6 +53,7 @@ func TestStalledClientsStayWithinTheMemoryLimit(t *testing.T) {
 	for _, s := range []stall{{name: "upload to", method: "POST", path: "/v1/topics/posts/batch", body: make([]byte, stalledBytes), upload: true}, unreadResponses(t)[1]} {
 		t.Run("forwarded "+s.String(), func(t *testing.T) { gateway.crowd(t, s) })
 	}
+	t.Run("NATS", o.crowdNATS)
 }
 
 func startOverloaded(t *testing.T) *overloaded {
@@ -64,7 +65,7 @@ func startOverloaded(t *testing.T) *overloaded {
 	if err != nil {
 		t.Fatal(err)
 	}
-	setup.NATSListen, setup.Args = "", []string{"--auth", "on", "--postgres", postgres, "--memory-limit", fmt.Sprint(overloadLimitMiB, "MiB")}
+	setup.Args = []string{"--auth", "on", "--postgres", postgres, "--memory-limit", fmt.Sprint(overloadLimitMiB, "MiB")}
 	o := &overloaded{t: t, setup: setup, target: setup.Listen, postgres: postgres}
 	o.start(setup)
 	admin := firstToken(t, setup)
@@ -148,18 +149,22 @@ func (o *overloaded) call(t *testing.T, token, method, path, body string) string
 
 // crowd holds many stalled clients while the neighbor works, and checks the memory of the server.
 func (o *overloaded) crowd(t *testing.T, s stall) {
-	ctx, cancel := context.WithCancel(t.Context())
-	var clients sync.WaitGroup
-	defer clients.Wait()
-	defer cancel()
-	for range cmp.Or(*stalledClients, 150) {
-		clients.Go(func() { o.stall(ctx, s) })
-	}
 	hold := 8 * time.Second // longer than it takes to end slow clients
 	if *stalledClients == 0 {
 		hold = 300 * time.Millisecond
 	} else if s.upload {
 		hold = 2 * time.Second
+	}
+	o.hold(t, hold, func(ctx context.Context) { o.stall(ctx, s) })
+}
+
+func (o *overloaded) hold(t *testing.T, hold time.Duration, client func(context.Context)) {
+	ctx, cancel := context.WithCancel(t.Context())
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer cancel()
+	for range cmp.Or(*stalledClients, 150) {
+		clients.Go(func() { client(ctx) })
 	}
 	batch, peak, slowest := strings.Repeat(`{"value":"`+strings.Repeat("x", 1000)+`"}`, 500), 0, time.Duration(0)
 	for start := time.Now(); peak == 0 || time.Since(start) < hold; time.Sleep(pollEvery) {

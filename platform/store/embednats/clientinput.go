@@ -22,6 +22,13 @@ type clientInput struct {
 	grant       *Grant       // nil until it is known, and for a client without a token
 }
 
+func (in *clientInput) namespace() string {
+	if in.grant == nil {
+		return ""
+	}
+	return in.grant.Namespace
+}
+
 // mayPublish returns false for a client that has not been authenticated yet.
 func (in *clientInput) mayPublish(subject string) bool {
 	return in.granted == nil && (in.grant == nil || slices.ContainsFunc(in.grant.Publish, func(p string) bool { return server.SubjectMatchesFilter(subject, p) }))

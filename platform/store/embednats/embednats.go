@@ -237,7 +237,7 @@ func (s *Server) admitClients(ctx context.Context) error {
 func (s *Server) guardPort(ctx context.Context, listens bool) {
 	if s.port.consumers = (consumerDirectory{conn: s.disk, quotaLocks: new(sync.Map)}); listens {
 		s.port.reads, s.port.copies = newReadGuard(s.guard, s.port.consumers), s.copies
-		s.recovery.reads = s.port.reads
+		s.recovery.reads, s.port.backlogs = s.port.reads, newBacklogGate(s.port.reads, s.port.maxTransit)
 		s.background.Go(func() { s.port.reads.run(ctx) })
 	}
 }

@@ -13,16 +13,23 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// storedReads are the requests whose results depend on stored messages. The stream's name follows the prefix.
-var storedReads = []struct {
+// storedRead is a kind of request for stored messages. The stream's name follows the prefix. Each function can be nil.
+type storedRead struct {
 	prefix string
-	// depends returns those sequences, or zeros.
+	// depends returns the sequences that must be verified first, or zeros.
 	depends func(body []byte) (from, to uint64)
-}{
-	{apiPrefix + "DIRECT.GET.", requestedRange},
-	{apiPrefix + "STREAM.MSG.GET.", requestedRange},
-	{apiPrefix + "CONSUMER.CREATE.", snapshotRange},
-	{apiPrefix + "CONSUMER.DURABLE.CREATE.", snapshotRange},
+	// demands returns false if the request causes no deliveries.
+	demands func(body []byte) (demand, bool)
+}
+
+const pullPrefix = apiPrefix + "CONSUMER.MSG.NEXT."
+
+var storedReads = []storedRead{
+	{pullPrefix, nil, pullDemand},
+	{apiPrefix + "DIRECT.GET.", requestedRange, nil},
+	{apiPrefix + "STREAM.MSG.GET.", requestedRange, nil},
+	{apiPrefix + "CONSUMER.CREATE.", snapshotRange, pushDemand},
+	{apiPrefix + "CONSUMER.DURABLE.CREATE.", snapshotRange, pushDemand},
 }
 
 // consumerChanges precede the stream and the consumer in the requests whose responses do not name the changed consumer.
@@ -47,9 +54,9 @@ type inputWatch struct {
 	relay  *relay
 	client *clientInput
 	holds  []hold
-	// The stored read whose payload is inspected.
-	stream  string
-	depends func(body []byte) (from, to uint64)
+	// The request whose payload is inspected.
+	read storedRead
+	id   consumerID
 }
 
 func (w *inputWatch) message(subject, reply []byte) bool {
@@ -74,8 +81,10 @@ func (w *inputWatch) message(subject, reply []byte) bool {
 	}
 	for _, read := range storedReads {
 		if rest, ok := strings.CutPrefix(call, read.prefix); ok {
-			w.stream, _, _ = strings.Cut(rest, ".")
-			w.depends = read.depends
+			w.read = read
+			if w.id.stream, w.id.name, _ = strings.Cut(rest, "."); read.prefix != pullPrefix {
+				w.id.name = ""
+			}
 			return w.client.mayPublish(call)
 		}
 	}
@@ -86,9 +95,16 @@ func (w *inputWatch) payload(payload []byte) {
 	if bytes.HasPrefix(payload, []byte("NATS/")) {
 		_, payload, _ = bytes.Cut(payload, []byte("\r\n\r\n"))
 	}
-	if from, to := w.depends(payload); to > 0 {
-		stream := w.stream
-		w.holds = append(w.holds, func(ctx context.Context) error { return w.relay.port.reads.checkGet(ctx, stream, from, to) })
+	p, id := w.relay.port, w.id
+	if w.read.depends != nil {
+		if from, to := w.read.depends(payload); to > 0 {
+			w.holds = append(w.holds, func(ctx context.Context) error { return p.reads.checkGet(ctx, id.stream, from, to) })
+		}
+	}
+	if w.read.demands != nil {
+		if d, ok := w.read.demands(payload); ok {
+			w.holds = append(w.holds, func(ctx context.Context) error { return p.backlogs.admit(ctx, w.relay, w.client.namespace(), id, d) })
+		}
 	}
 }
 

@@ -24,7 +24,7 @@ const (
 	minClients  = 1024
 	maxClients  = 1 << 16
 	// The messages in transit can take burstShares shares while their clients keep up, because a client can request many at once.
-	burstShares = 3
+	burstShares = 2
 	// burstStall is the time without progress after which a client does not count as keeping up.
 	burstStall = 2 * time.Second
 	sweepEvery = 100 * time.Millisecond
@@ -45,6 +45,7 @@ type clientPort struct {
 	consumers  consumerDirectory
 	reads      *readGuard // nil if no output but acknowledgements is held
 	copies     *consumerCopies
+	backlogs   *backlogGate
 	memory     *memory.Account
 	log        *slog.Logger
 	maxClients int

@@ -181,7 +181,7 @@ func TestAClientCanReceiveABurstAboveTheShareOfThePort(t *testing.T) {
 	s := start(t, Options{Listen: "127.0.0.1:0"})
 	p := openTestPort(t, s, func(*clientPort) {})
 	client, nc := dialRaw(t, p, ""), connect(t, s)
-	const messages, size = 80, 1 << 20
+	const messages, size = 56, 1 << 20
 	go func() {
 		for range messages {
 			nc.Publish("flood", make([]byte, size))

@@ -53,9 +53,10 @@ func FuzzScanner(f *testing.F) {
 		}
 		parseAckSubject(stream)
 		for _, payload := range got {
-			for _, read := range storedReads {
-				read.depends([]byte(payload))
-			}
+			requestedRange([]byte(payload))
+			snapshotRange([]byte(payload))
+			pullDemand([]byte(payload))
+			pushDemand([]byte(payload))
 			new(clientWrite).add([]byte(payload))
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -56,7 +57,8 @@ type relay struct {
 	heldSince  time.Time
 	progressed time.Time // when held last decreased
 
-	awaited awaitedResponses
+	awaited  awaitedResponses
+	received atomic.Int64 // the bytes of the server's output
 
 	wake   chan struct{}
 	mu     sync.Mutex // guards the following fields
@@ -229,6 +231,7 @@ func (r *relay) receive(server net.Conn) {
 	}
 	_ = readChunks(server, func(chunk []byte) error { // any error ends the connection
 		confirms, written.files, written.streams = false, nil, written.streams[:0]
+		r.received.Add(int64(len(chunk)))
 		err := output.scan(chunk)
 		var synced *confirmation
 		if confirms {
