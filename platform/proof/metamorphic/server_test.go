@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -232,17 +231,7 @@ func (r *serverRun) step(step scenario.Step) error {
 	name := r.names.Pipeline()
 	switch step.Action {
 	case scenario.Publish:
-		// A request does not keep its order across partitions, and a tombstone always has a record key.
-		size := len(step.Events)
-		if r.c.Options.Keyless {
-			size = 1
-		}
-		for events := range slices.Chunk(step.Events, max(size, 1)) {
-			if err := r.publish(events); err != nil {
-				return err
-			}
-		}
-		return nil
+		return r.publish(step.Events)
 	case scenario.Rescale:
 		return call(r.ctx, r.pipelines.RescalePipeline, &weirv1.RescalePipelineRequest{Name: name, Parallelism: uint32(step.N)})
 	case scenario.Sleep: // some pipelines never sleep

@@ -101,12 +101,16 @@ func (p *Publisher) Publish(ctx context.Context, rec Record) error {
 }
 
 // PublishAll takes records in their order, as Publish would one after the other:
-// those without a time have the same.
+// those without a time have the same. A record without a key can belong to any primary key, so it keeps its place among
+// all others in the stream.
 func (p *Publisher) PublishAll(ctx context.Context, recs []Record) error {
 	now := nowMicros()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range recs {
+		if i > 0 && len(p.partitions) > 1 && (recs[i].Key == nil) != (recs[i-1].Key == nil) && p.err == nil {
+			_ = p.closeAll(ctx) // the error is in p.err
+		}
 		if err := p.publish(ctx, &recs[i], now); err != nil {
 			return err
 		}

@@ -2,11 +2,13 @@ package jetstream
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -95,5 +97,34 @@ func TestCompressionIsTriedAgainAfterAWhile(t *testing.T) {
 	}
 	if want := "[none none s2 s2]"; fmt.Sprint(codecs) != want {
 		t.Errorf("codecs %v, want %s", codecs, want)
+	}
+}
+
+func TestARecordWithoutAKeyKeepsItsPlaceInTheStream(t *testing.T) {
+	nc, rng := serve(t), rand.New(rand.NewPCG(testseed.Next(t), 0))
+	topic, records := create(t, nc, Topic{Name: "t", Partitions: 4}), make([]Record, 300)
+	for i := range records {
+		if records[i].Value = fmt.Append(nil, i); rng.IntN(3) > 0 {
+			records[i].Key = fmt.Append(nil, rng.IntN(20))
+		}
+	}
+	p := publisherOf(t, nc, topic)
+	if err := errors.Join(p.PublishAll(within(t), records), p.Flush(within(t))); err != nil {
+		t.Fatal(err)
+	}
+	stored := map[string]uint64{}
+	err := Read(within(t), nc, topic, ReadOptions{Bound: connector.UntilEnd}, func(f Found) error {
+		stored[string(f.Value)] = f.Sequence
+		return nil
+	})
+	if err != nil || len(stored) != len(records) {
+		t.Fatalf("read %d records: %v", len(stored), err)
+	}
+	for i, later := range records {
+		for _, earlier := range records[:i] {
+			if (earlier.Key == nil || later.Key == nil) && stored[string(earlier.Value)] > stored[string(later.Value)] {
+				t.Fatalf("record %s is stored after record %s", earlier.Value, later.Value)
+			}
+		}
 	}
 }
