@@ -56,6 +56,15 @@ func pullDemand(body []byte) (_ demand, ok bool) {
 	return demand{int64(max(q.Batch, 1)), int64(max(q.MaxBytes, 0))}, true
 }
 
+// batchDemand takes a direct request for messages, and returns false if that is for a single one.
+func batchDemand(body []byte) (d demand, ok bool) {
+	var q server.JSApiMsgGetRequest
+	if len(body) == 0 || json.Unmarshal(body, &q) != nil || q.Batch <= 1 && q.MultiLastFor == nil {
+		return d, false
+	}
+	return demand{int64(max(q.Batch, 0)), int64(max(q.MaxBytes, 0))}, true
+}
+
 // pushDemand takes a request for a consumer, and returns false unless that starts to send a backlog immediately.
 func pushDemand(body []byte) (d demand, ok bool) {
 	var q server.CreateConsumerRequest
@@ -71,7 +80,7 @@ func pushDemand(body []byte) (d demand, ok bool) {
 	return d, true
 }
 
-// estimate returns the bytes that a consumer can send. The consumer's name is empty if it does not exist yet.
+// estimate returns the bytes that a consumer can send. The name is empty if the request addresses no existing consumer.
 func (g *backlogGate) estimate(id consumerID, d demand) int64 {
 	store := g.reads.guard.streamStore(id.stream)
 	if store == nil {

@@ -32,6 +32,7 @@ func TestTheGateReservesWhatAConsumerCanSend(t *testing.T) {
 		{pullDemand, "d", "3", 3 * size},
 		{pullDemand, "d", `{"batch":500}`, 15 * size},
 		{pullDemand, "d", `{"batch":500,"max_bytes":250000}`, 250_000},
+		{batchDemand, "", `{"seq":1,"batch":9}`, 9 * size},
 		{pushDemand, "", `{"config":{"deliver_subject":"x","ack_policy":"none"}}`, 40 * size},
 		{pushDemand, "", `{"config":{"deliver_subject":"x","ack_policy":"explicit","max_ack_pending":7}}`, 7 * size},
 	} {

@@ -26,7 +26,7 @@ const pullPrefix = apiPrefix + "CONSUMER.MSG.NEXT."
 
 var storedReads = []storedRead{
 	{pullPrefix, nil, pullDemand},
-	{apiPrefix + "DIRECT.GET.", requestedRange, nil},
+	{apiPrefix + "DIRECT.GET.", requestedRange, batchDemand},
 	{apiPrefix + "STREAM.MSG.GET.", requestedRange, nil},
 	{apiPrefix + "CONSUMER.CREATE.", snapshotRange, pushDemand},
 	{apiPrefix + "CONSUMER.DURABLE.CREATE.", snapshotRange, pushDemand},

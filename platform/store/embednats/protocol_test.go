@@ -57,6 +57,7 @@ func FuzzScanner(f *testing.F) {
 			snapshotRange([]byte(payload))
 			pullDemand([]byte(payload))
 			pushDemand([]byte(payload))
+			batchDemand([]byte(payload))
 			new(clientWrite).add([]byte(payload))
 		}
 	})

@@ -77,12 +77,13 @@ func damageMessage(t *testing.T, dir string, sequence uint64, fault func(blockfi
 
 // plainReader passes the messages of some sequences to got, until it fails or ctx ends.
 type plainReader struct {
-	step uint64 // it reads the multiples of this number
-	read func(ctx context.Context, js jetstream.JetStream, got func(sequence uint64, subject string, data []byte)) error
+	step   uint64 // it reads the multiples of this number
+	read   func(ctx context.Context, js jetstream.JetStream, got func(sequence uint64, subject string, data []byte)) error
+	config jetstream.ConsumerConfig // if it uses a consumer
 }
 
 func consumerReader(step uint64, batchSize int, config jetstream.ConsumerConfig) plainReader {
-	return plainReader{step, func(ctx context.Context, js jetstream.JetStream, got func(uint64, string, []byte)) error {
+	return plainReader{step: step, config: config, read: func(ctx context.Context, js jetstream.JetStream, got func(uint64, string, []byte)) error {
 		consumer, err := js.CreateOrUpdateConsumer(ctx, "S", config)
 		for last := uint64(0); err == nil && last+step <= plainMessages; {
 			var batch jetstream.MessageBatch
@@ -102,7 +103,7 @@ func consumerReader(step uint64, batchSize int, config jetstream.ConsumerConfig)
 }
 
 func getReader(get func(context.Context, jetstream.Stream, uint64) (*jetstream.RawStreamMsg, error)) plainReader {
-	return plainReader{1, func(ctx context.Context, js jetstream.JetStream, got func(uint64, string, []byte)) error {
+	return plainReader{step: 1, read: func(ctx context.Context, js jetstream.JetStream, got func(uint64, string, []byte)) error {
 		stream, err := js.Stream(ctx, "S")
 		for i := uint64(1); err == nil && i <= plainMessages; i++ {
 			var m *jetstream.RawStreamMsg
@@ -307,6 +308,9 @@ func TestAPlainClientOfThreeServersReadsEverythingDespiteADamagedReplica(t *test
 			for _, s := range r.servers {
 				s.port.reads.recentAge = 0
 			}
+			if name == "greedy" || name == "filtered" {
+				r.leadConsumerOn(r.options[0].Name, reader.config)
+			}
 			received := uint64(0)
 			r.eventually(func(context.Context) error { return readPlain(t, r.servers[1], reader, &received) })
 			r.eventually(func(ctx context.Context) error {
@@ -317,4 +321,17 @@ func TestAPlainClientOfThreeServersReadsEverythingDespiteADamagedReplica(t *test
 			})
 		})
 	}
+}
+
+// leadConsumerOn creates a durable consumer of the stream S that reads the files of a server.
+func (r *clusterRig) leadConsumerOn(name string, config jetstream.ConsumerConfig) {
+	js, _ := jetstream.New(connect(r.T, r.servers[1]))
+	r.eventually(func(ctx context.Context) error {
+		consumer, err := js.CreateOrUpdateConsumer(ctx, "S", config)
+		if err != nil || consumer.CachedInfo().Cluster.Leader == name {
+			return err
+		}
+		_, err = js.Conn().RequestWithContext(ctx, "$JS.API.CONSUMER.LEADER.STEPDOWN.S."+config.Durable, fmt.Appendf(nil, `{"placement":{"preferred":%q}}`, name))
+		return errors.Join(errors.New("another server leads the consumer"), err)
+	})
 }
