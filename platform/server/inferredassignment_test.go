@@ -20,7 +20,8 @@ func TestACopyToOtherInferredTypesKeepsValuesOrRejectsRows(t *testing.T) {
 		(3, NULL, NULL, 1e20, NULL, NULL), (4, NULL, NULL, 0, '{1e30}', NULL), (5, NULL, NULL, 0, NULL, '{1e19}')`)
 	_, options, _ := strings.Cut(e.databaseOptions("postgres", db.URL(), postgrestest.Admin, postgrestest.Password, source), ", ")
 	options, _, _ = strings.Cut(options, ", 'table'")
-	script := editingSettings + fmt.Sprintf("CREATE CATALOG c WITH ('type' = 'postgres', %s); INSERT INTO c.public.%s SELECT * FROM c.public.%s", options, copied, source)
+	const allowsRounding = "SET 'pipeline.allow-inexact' = 'true'; " // of f and d, whose elements become integers
+	script := editingSettings + allowsRounding + fmt.Sprintf("CREATE CATALOG c WITH ('type' = 'postgres', %s); INSERT INTO c.public.%s SELECT * FROM c.public.%s", options, copied, source)
 	awaitRows := func(want ...string) {
 		eventually(t, fmt.Sprint("the copy contains ", want), func() bool {
 			return slices.Equal(db.Rows(t, "SELECT concat_ws(' ', id, deep, flat, round(n), f, d) FROM "+copied), want)
