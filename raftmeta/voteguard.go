@@ -3,17 +3,17 @@ package raftmeta
 import (
 	"log/slog"
 	"sync"
-	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
 
 // Raft assumes that a member never forgets its log. A member whose disk was replaced starts like one of a new cluster, and
-// would vote for any candidate, even one that lacks entries which only the forgotten log had committed. Such a member
-// therefore stops voting when a candidate shows that the cluster is not new, until a leader has sent it entries.
+// would vote for any candidate, even one that lacks entries which only the forgotten log had committed. Two such
+// members would even form a new cluster, and overwrite the log of the third.
 //
-// The exception is a candidate whose log is at least as new as that of every other member, because no surviving entry can
-// then be lost. Members without a leader state the end of their logs in their own requests for votes.
+// Until a leader has sent it entries, a member therefore votes only for a candidate whose log is at least as new as that of
+// every other member, because no surviving entry can then be lost. That includes its vote for itself, so the first election of
+// a cluster requires all members. Members without a leader state the end of their logs in their own requests for votes.
 
 const (
 	// bootstrapIndex is the index of the initial configuration.
@@ -39,12 +39,14 @@ type voteGuard struct {
 	fullTransport
 	empty    func() bool
 	log      *slog.Logger
-	others   []string          // the IDs of the other members
-	ends     map[string]logEnd // by member, from its last request for votes
-	abstains atomic.Bool
+	others   []string // the IDs of the other members
 	requests chan raft.RPC
 	closed   chan struct{}
 	close    func()
+
+	mu     sync.Mutex
+	ends   map[string]logEnd // by member, from its last request for votes
+	warned bool
 }
 
 // guardVotes returns the transport for Raft.
@@ -66,6 +68,7 @@ func (n *Node) guardVotes(t raft.Transport, images raft.SnapshotStore) raft.Tran
 		}
 	}
 	g.close = sync.OnceFunc(func() { close(g.closed) })
+	g.log.Info("this controller has an empty data directory, so it waits for a leader, or for all other controllers to start")
 	go g.filter()
 	return g
 }
@@ -79,17 +82,17 @@ func (g *voteGuard) Close() error {
 	return g.fullTransport.Close()
 }
 
-// RequestPreVote implements raft.WithPreVote. A member that abstains must not be elected by another empty member.
+// RequestPreVote implements raft.WithPreVote. An empty member must not be elected by other empty members alone.
 func (g *voteGuard) RequestPreVote(id raft.ServerID, target raft.ServerAddress, r *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
 	err := g.fullTransport.RequestPreVote(id, target, r, response)
-	response.Granted = response.Granted && (!g.abstains.Load() || !g.empty())
+	response.Granted = response.Granted && g.supports(logEnd{r.LastLogTerm, r.LastLogIndex})
 	return err
 }
 
 // RequestVote implements raft.Transport, with the same restriction as RequestPreVote.
 func (g *voteGuard) RequestVote(id raft.ServerID, target raft.ServerAddress, r *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
 	err := g.fullTransport.RequestVote(id, target, r, response)
-	response.Granted = response.Granted && (!g.abstains.Load() || !g.empty())
+	response.Granted = response.Granted && g.supports(logEnd{r.LastLogTerm, r.LastLogIndex})
 	return err
 }
 
@@ -106,7 +109,7 @@ func (g *voteGuard) filter() {
 			g.observe(string(vote.ID), logEnd{vote.LastLogTerm, vote.LastLogIndex})
 		case *raft.RequestVoteRequest:
 			end := logEnd{vote.LastLogTerm, vote.LastLogIndex}
-			if g.observe(string(vote.ID), end); g.abstains.Load() && !g.newest(end) && g.empty() {
+			if g.observe(string(vote.ID), end); !g.supports(end) {
 				rpc.Respond(&raft.RequestVoteResponse{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: vote.Term}, nil)
 				continue
 			}
@@ -121,16 +124,23 @@ func (g *voteGuard) filter() {
 
 // observe records the end of a candidate's log.
 func (g *voteGuard) observe(id string, end logEnd) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	g.ends[id] = end
-	if !g.abstains.Load() && end.index > newClusterIndex && g.empty() {
-		g.abstains.Store(true)
+	if !g.warned && end.index > newClusterIndex && g.empty() {
+		g.warned = true
 		g.log.Warn("this controller has an empty data directory in an existing cluster, so it votes only when all other controllers are running",
 			"hint", "start the other controllers; if one of them is permanently lost, run weir controller recover on the controller that still has its data")
 	}
 }
 
+// supports reports whether the member may vote for a candidate with a log that ends at end.
+func (g *voteGuard) supports(end logEnd) bool { return !g.empty() || g.newest(end) }
+
 // newest reports whether the logs of all other members are known, and none has an entry after end.
 func (g *voteGuard) newest(end logEnd) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	for _, id := range g.others {
 		if _, known := g.ends[id]; !known {
 			return false

@@ -2,6 +2,7 @@ package raftmeta
 
 import (
 	"testing"
+	"time"
 )
 
 func TestAMemberWithAReplacedDiskDoesNotElectAStaleOne(t *testing.T) {
@@ -74,12 +75,14 @@ func awaitRevision(t *testing.T, revision uint64, nodes ...*Node) {
 func TestAClusterRecoversFromReplacedDisksWhenAllMembersRun(t *testing.T) {
 	for wiped := 1; wiped <= 2; wiped++ {
 		options, revision := wipe(t, wiped)
-		// Two empty members that start by themselves form a new cluster, so the last one waits for the first election.
-		first, second := open(t, options[0]), open(t, options[1])
-		for ctx, term := within(t), first.Term(); wiped == 2 && first.Term() == term && ctx.Err() == nil; {
-			settle(ctx)
+		second, third := open(t, options[1]), open(t, options[2])
+		if wiped == 2 {
+			time.Sleep(6 * clusterTimeout) // several elections
+			if second.Leads() || third.Leads() {
+				t.Fatal("two empty members have formed a new cluster")
+			}
 		}
-		awaitRevision(t, revision, first, second, open(t, options[2]))
+		awaitRevision(t, revision, open(t, options[0]), second, third)
 	}
 }
 

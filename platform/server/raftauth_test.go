@@ -54,8 +54,8 @@ func TestRaftPortAdmitsOnlyControllers(t *testing.T) {
 		for _, id := range []string{"a", "b", "c"} {
 			peers = append(peers, raftmeta.Peer{ID: id, Address: testport.Address(t)})
 		}
-		var controllers [2]*process
-		var errs [2]error
+		var controllers [3]*process
+		var errs [3]error
 		var started sync.WaitGroup
 		for i := range controllers {
 			o := Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", Roles: []Role{RoleController}, Auth: mode, NodeID: peers[i].ID, RaftListen: peers[i].Address, RaftPeers: peers}
@@ -69,7 +69,7 @@ func TestRaftPortAdmitsOnlyControllers(t *testing.T) {
 			t.Errorf("--auth %q: the owner and another user get responses: %s, want %s", mode, got, want)
 		}
 		for _, s := range controllers {
-			if mode == auth.ModeAuto { // one of them forwards to the other
+			if mode == auth.ModeAuto { // two of them forward to the leader
 				newCaller(t, new(net.Dialer)).expect(200, s, listTopics)
 				newCaller(t, other).expect(401, s, listTopics)
 			}
