@@ -163,28 +163,31 @@ func TestAPostgresClientCanCancelAQuery(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	_, conn := pg(ctx, t)
-	ended := make(chan error, 1)
-	go func() {
-		_, err := conn.Exec(ctx, "SELECT COUNT(*) FROM sales a, sales b, sales c, sales d")
-		ended <- err
-	}()
-	for {
-		select {
-		case err := <-ended:
-			var refused *pgconn.PgError
-			if !errors.As(err, &refused) || refused.Code != "57014" {
-				t.Errorf("it ends by %v", err)
-			}
-			n := 0
-			if err := conn.QueryRow(ctx, "SELECT n FROM overall").Scan(&n); err != nil || n != 1000 {
-				t.Errorf("the connection then gives %d, %v", n, err)
-			}
-			return
-		case <-time.After(50 * time.Millisecond): // the request may come before the query
-			if err := conn.PgConn().CancelRequest(ctx); err != nil {
-				t.Fatal(err)
+	// A request can arrive before the query, while it is planned, while its job starts, or while it runs.
+	for delay := 50 * time.Microsecond; delay < 100*time.Millisecond; delay += delay / 5 {
+		ended := make(chan error, 1)
+		go func() {
+			_, err := conn.Exec(ctx, "SELECT COUNT(*) FROM sales a, sales b, sales c, sales d")
+			ended <- err
+		}()
+		var err error
+		for running := true; running; {
+			select {
+			case err = <-ended:
+				running = false
+			case <-time.After(delay):
+				if err := conn.PgConn().CancelRequest(ctx); err != nil {
+					t.Fatal(err)
+				}
 			}
 		}
+		if refused, ok := errors.AsType[*pgconn.PgError](err); !ok || refused.Code != "57014" {
+			t.Errorf("a query that is canceled after %s ends with %v", delay, err)
+		}
+	}
+	n := 0
+	if err := conn.QueryRow(ctx, "SELECT n FROM overall").Scan(&n); err != nil || n != 1000 {
+		t.Errorf("the connection then returns %d, %v", n, err)
 	}
 }
 

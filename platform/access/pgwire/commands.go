@@ -129,7 +129,7 @@ func (c *session) invalid(m *meaning) bool {
 	defer done(nil)
 	c.reader.watch()
 	_, err := c.server.options.Queries.DescribeStatement(ctx, m.query)
-	return errors.As(err, new(*pipelines.ProblemsError))
+	return errors.As(orInterruption(ctx, err), new(*pipelines.ProblemsError))
 }
 
 // resolved interprets the result of dialect.Statement.Resolve.

@@ -244,7 +244,7 @@ func (c *session) columns(m *meaning, formats []int16) error {
 		c.reader.watch()
 		var err error
 		if from, err = c.server.options.Queries.DescribeStatement(ctx, m.query); err != nil {
-			return err
+			return orInterruption(ctx, err)
 		}
 	}
 	described, err := m.described(from, formats)

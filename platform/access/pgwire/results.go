@@ -40,9 +40,9 @@ func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
 		c.reader.watch()
 		go func() { // ends when stop cancels ctx
 			defer close(a.portions)
-			a.failure = panics.Catch(func() error {
+			a.failure = orInterruption(ctx, panics.Catch(func() error {
 				return c.server.options.Queries.RunStatement(ctx, m.query, func(r *weirv1.RunQueryResponse) error { return a.enqueue(ctx, r) })
-			})
+			}))
 		}()
 	}
 	first, more := <-a.portions

@@ -223,6 +223,15 @@ func (c *session) running() (context.Context, context.CancelCauseFunc) {
 
 var errTimeout = errors.New("canceling statement due to statement timeout")
 
+// orInterruption replaces the error of a statement that was canceled or has timed out. Planning reports an interrupted read of a
+// schema as an error in the statement.
+func orInterruption(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); err != nil && (errors.Is(cause, errCancelled) || errors.Is(cause, errTimeout)) {
+		return cause
+	}
+	return err
+}
+
 func (c *session) interrupt(cause error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
