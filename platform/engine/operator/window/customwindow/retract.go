@@ -153,11 +153,16 @@ func (r *retractor) takeResults(s step) (results [][]byte) {
 	return results
 }
 
-// Fail implements udf.Results. The previous results of the window remain.
+// Fail implements udf.Results. It retracts the previous results of the window, which are outdated.
 func (r *retractor) Fail(row int, reason string) {
-	if r.nextFiring(); r.err == nil {
+	s := r.nextFiring()
+	if r.err == nil {
 		r.err = r.o.ctx.Refuse(reason, r.firings, row)
 	}
+	if r.err == nil {
+		r.err = r.replace(s, nil)
+	}
+	r.emitBatches(false)
 }
 
 // Take implements udf.Results.

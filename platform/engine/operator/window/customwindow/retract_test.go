@@ -32,7 +32,7 @@ func (m *model) replaceResults(w *modelWindow, rows []modelRow) {
 	}
 	texts, ok := describe(w.key, w.start, values)
 	if !ok {
-		return
+		texts = nil
 	}
 	for _, previous := range w.results {
 		m.out = append(m.out, previous.As(batch.Delete))
