@@ -241,3 +241,14 @@ func TestSuspendedHandlerTakesLessThanAKilobyte(t *testing.T) {
 		t.Error("the pipeline cannot sleep")
 	}
 }
+
+func TestAnExpiredSignalFailsAJobWithoutDeadLetters(t *testing.T) {
+	s := newStage(t)
+	s.failing = true
+	s.restart()
+	s.must(s.deliver(signal("a", "unused").row()))
+	s.now += workflow.SignalRetention.Microseconds()
+	if err := s.script.Timers(s.now); err == nil || !strings.Contains(err.Error(), "no handler has awaited the signal") {
+		t.Errorf("got %v, want the job to fail", err)
+	}
+}

@@ -75,7 +75,7 @@ func (a address) rejectSignal(h *handler, r *replay.Request) error {
 	if m == nil {
 		return err
 	}
-	return a.reject(m, "invalid signal: "+r.Invalid, true)
+	return a.reject(m, "invalid signal: "+r.Invalid, false)
 }
 
 // signalOf returns the signal that has completed a step, or nil.
@@ -143,7 +143,7 @@ func (a address) rejectBufferedSignals(reason string) error {
 	for name := a.firstRecord([]byte(signals.name)); name != ""; name = a.firstRecord([]byte(signals.name)) {
 		m, err := a.decodeStoredMessage(a.getRecord(stateInbox, name))
 		if err == nil {
-			err = a.reject(m, reason, true)
+			err = a.reject(m, reason, false)
 		}
 		if err != nil {
 			return err
