@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/http"
@@ -21,6 +22,8 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/record/connector/registry/registrytest"
+	"github.com/weirstream/weir/platform/record/format"
 )
 
 // textSource returns the options of a table without its format, and a function that appends records in order.
@@ -295,4 +298,23 @@ func TestARestoreReopensOnlyTheDeadLettersOfItsSavepoint(t *testing.T) {
 	})
 	e.mustReplay(1)
 	e.untilValue("SELECT * FROM vals", 2)
+}
+
+func TestARecordWhoseSchemaIsInAHeaderIsReplayed(t *testing.T) {
+	t.Parallel()
+	e, broker, registry := startEditing(t), kafkatest.Shared(t), registrytest.Start(t)
+	topic := broker.Topic(t, 1)
+	id := registry.Add(topic+"-value", registrytest.Schema{Kind: "JSON", Text: `{"type":"object","properties":{"v":{"type":"integer"}}}`})
+	header := kgo.RecordHeader{Key: format.ValueSchemaHeader, Value: binary.BigEndian.AppendUint32([]byte{0}, uint32(id))}
+	if err := broker.Client(t).ProduceSync(e.ctx, &kgo.Record{Topic: topic, Value: []byte(`{"v":1000}`), Headers: []kgo.RecordHeader{header}}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	script := editingSettings + fmt.Sprintf("CREATE TABLE events (v TINYINT) WITH ('connector' = 'kafka', 'brokers' = '%s', 'topic' = '%s', 'format' = 'json-confluent', 'registry' = '%s');", broker.Address, topic, registry.URL) +
+		"CREATE TABLE appended (id INT) WITH ('connector' = 'sqlite', 'path' = '" + filepath.Join(e.dir, "out.db") + "', 'table' = 'out');"
+	const insert = "INSERT INTO appended SELECT v FROM events;"
+	e.applyInPlace(script + insert)
+	e.untilDeadLetters(1)
+	e.applyInPlace(strings.Replace(script, "TINYINT", "INT", 1) + insert)
+	e.mustReplay(1)
+	e.untilTable(script, "appended", []string{"[1000]"})
 }

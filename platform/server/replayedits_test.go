@@ -142,3 +142,30 @@ CREATE MATERIALIZED VIEW latest AS SELECT * FROM FROM_CHANGELOG(TABLE events PAR
 		t.Errorf("replayed %d records with error %v", n, err)
 	}
 }
+
+func TestAReplayDoesNotOverwriteALaterRowOfATableWithoutAKey(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		statement       string
+		otherKeyAllowed bool // a later record with another key does not prevent the replay
+	}{
+		"deduplication": {"CREATE MATERIALIZED VIEW latest AS SELECT k, v FROM (SELECT k, v, ROW_NUMBER() OVER (PARTITION BY k ORDER BY PROCTIME() DESC) AS n FROM events WHERE 10 / v > 0) WHERE n = 1", true},
+		"LAST_VALUE":    {"CREATE MATERIALIZED VIEW latest AS SELECT k, LAST_VALUE(10 / v) AS q FROM events GROUP BY k", true},
+		"computed key":  {"INSERT INTO database_table SELECT k + 1, 10 / v, 0 FROM events", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			e := startEditing(t, "events")
+			script := editingSettings + eventsTable + e.sinkTables() + c.statement
+			e.applyInPlace(script)
+			e.publish("events", 1, `{"k":1,"v":0}`)
+			e.publish("events", 1, `{"k":2,"v":0}`)
+			e.publish("events", 1, `{"k":2,"v":5}`)
+			e.untilDeadLetters(2)
+			if _, err := e.replay(e.firstDeadLetter()); (err == nil) != c.otherKeyAllowed {
+				t.Errorf("replaying the first record: %v", err)
+			}
+			e.mustNotReplay("could overwrite a later row")
+		})
+	}
+}

@@ -1,9 +1,11 @@
 package source
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/projection"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/csv"
 	"github.com/weirstream/weir/platform/record/format/rowkey"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -20,6 +23,9 @@ import (
 
 // recoverTimeout limits how long a replay blocks the task for one record.
 const recoverTimeout = 10 * time.Second
+
+// maxFormatHeaderBytes limits each header that is stored for a replay.
+const maxFormatHeaderBytes = 256
 
 // redelivery tracks the records that a source has rejected, so that it can decode their dead letters. See ADR 154.
 type redelivery struct {
@@ -75,7 +81,7 @@ func (r *redelivery) observe(f *connector.Fetch) {
 	}
 	for i := range f.Rejected {
 		changeThrough(&f.Rejected[i].Record)
-		if entry := r.entryOf(&f.Rejected[i]); r.key != nil || entry.Obstacle != 0 {
+		if entry := r.entryOf(&f.Rejected[i]); r.key != nil || entry.Obstacle != 0 || entry.Headers != nil {
 			f.Rejected[i].Time = r.list.Add(entry)
 		}
 	}
@@ -86,9 +92,16 @@ func (r *redelivery) entryOf(rejected *connector.Rejected) (entry deadletter.Rej
 	if rejected.Opaque {
 		return deadletter.Rejection{Obstacle: deadletter.IncompleteRecord}
 	}
-	for name := range rejected.Record.Headers {
-		if isFormatHeader(name) {
+	for name, value := range rejected.Record.Headers {
+		switch {
+		case !isFormatHeader(name):
+		case len(value) > maxFormatHeaderBytes:
 			entry.Obstacle = deadletter.IncompleteRecord
+		case entry.Headers == nil:
+			entry.Headers = map[string][]byte{}
+			fallthrough
+		default:
+			entry.Headers[strings.Clone(name)] = bytes.Clone(value)
 		}
 	}
 	if r.key == nil {
@@ -105,7 +118,8 @@ func (r *redelivery) entryOf(rejected *connector.Rejected) (entry deadletter.Rej
 }
 
 func isFormatHeader(name string) bool {
-	return name == csv.HeaderField || name == rowkey.EmptyHeader || name == rowkey.FormHeader
+	return name == csv.HeaderField || name == rowkey.EmptyHeader || name == rowkey.FormHeader ||
+		name == format.KeySchemaHeader || name == format.ValueSchemaHeader
 }
 
 func decodeWith(project connector.Projection, record *connector.Raw) *batch.Batch {
@@ -140,7 +154,7 @@ func (r *redelivery) take(ctx context.Context, l *deadletter.Letter) (*batch.Bat
 	}
 	ctx, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
-	record := connector.Raw{Key: l.Key, Value: l.Value, TimeMicros: l.TimeMicros, Topic: l.Topic, Partition: l.Partition, Sequence: l.Sequence}
+	record := connector.Raw{Key: l.Key, Value: l.Value, Headers: entry.Headers, TimeMicros: l.TimeMicros, Topic: l.Topic, Partition: l.Partition, Sequence: l.Sequence}
 	if err := r.source.Recover(ctx, &record); err != nil {
 		return nil, deadletter.UndeliverableError(err.Error())
 	}

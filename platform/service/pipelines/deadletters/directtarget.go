@@ -101,11 +101,12 @@ func (r *router) findTarget(ctx context.Context, l *letter, then *audience.Graph
 func checkAppends(plan *physical.Plan, flow *audience.Graph, to *target) error {
 	excluded, needed := audience.Set{}, flow.Needed(to.skip)
 	for _, n := range plan.Nodes {
-		aggregates := len(n.Stored.State) > 0 && len(n.Outputs) > 0 && len(upsertKey(n)) == 0 && (n.Output(0).Changelog || len(n.Output(0).Keys) > 0)
-		excluded[n.Stored.ID] = !needed[n.Stored.ID] || aggregates
+		_, keepsLast, _ := lastRowKey(n)
+		excluded[n.Stored.ID] = !needed[n.Stored.ID] || aggregates(n) && !keepsLast
 	}
 	for id := range flow.Consumers.ClosureWithout(excluded, flow.Consumers[to.operator]...) {
-		if n := plan.Node(id); len(upsertKey(n)) > 0 {
+		n := plan.Node(id)
+		if _, keepsLast, _ := lastRowKey(n); keepsLast {
 			return undeliverable("it could overwrite a later row with the same key in " + n.Title() + ", because the source has no primary key")
 		}
 	}

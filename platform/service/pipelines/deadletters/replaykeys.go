@@ -8,6 +8,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
+	"github.com/weirstream/weir/platform/engine/runtime/audience"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -18,8 +20,8 @@ import (
 // keyedTable is an operator in which a record replaces the earlier record with its key.
 type keyedTable struct {
 	*physical.Node
-	keysOf   jetstream.RecordKeys
-	filtered bool // some records do not reach it
+	keysOf  jetstream.RecordKeys
+	inexact bool // a later record with the same key does not always replace the whole row
 }
 
 // watchedKey is a key that a rejected record changes.
@@ -28,43 +30,72 @@ type watchedKey struct {
 	superseded bool
 }
 
-// keyedTables returns the sources that read a topic with a primary key, and the operators that upsert the rows of its other
-// sources.
+// keyedTables returns the sources that read a topic with a primary key, and the operators that keep the last row per key of its
+// other sources.
 func (r *router) keyedTables(ctx context.Context, name string) (tables []*keyedTable, _ error) {
 	flow, err := r.flow(ctx, &r.pipeline.Current)
 	if known, ok := r.keyed[name]; ok || err != nil {
 		return known, err
 	}
-	g, err := r.service.StoredGraph(ctx, r.pipeline.Current.Graph)
-	if err != nil {
-		return nil, err
-	}
-	plan, tracer, sources := physical.LoadPlan(g), lineage.New(g, lineage.OfResults), r.sources(flow, name)
+	plan, tracer := physical.LoadPlan(flow.Job), lineage.New(flow.Job, lineage.OfResults)
+	reorders := audience.Set{} // the output of these operators does not follow the order of the records
 	for _, n := range plan.Nodes {
-		from, table := projectedFrom(n), &keyedTable{Node: n}
-		if !slices.Contains(sources, from.Stored.ID) {
-			continue
-		}
-		var names []string
-		if from != n {
-			key := upsertKey(n)
-			if len(key) == 0 || from.Output(source.Rows).Changelog {
+		_, keepsLast, _ := lastRowKey(n)
+		reorders[n.Stored.ID] = keepsLast || aggregates(n)
+	}
+	for _, id := range slices.Sorted(slices.Values(r.sources(flow, name))) {
+		from, reached := plan.Node(id), flow.Consumers.ClosureWithout(reorders, id)
+		for _, n := range plan.Nodes {
+			if n != from && !slices.ContainsFunc(flow.Producers[n.Stored.ID], func(id string) bool { return reached[id] }) {
 				continue
 			}
-			in, read := tracer.Inputs(n.Stored.ID)[0], tracer.Output(from.Stored.ID)
-			if names, table.filtered = forwardedColumns(read, in.Values(key)), in.Rows() != read.Rows(); len(names) < len(key) {
-				continue
+			table, err := keyedTableOf(tracer, from, n)
+			if err != nil {
+				return nil, fmt.Errorf("read the key of %s: %w", n.Title(), err)
 			}
-		}
-		if table.keysOf, err = topic.RecordKeys(physical.As[source.Config](from.Stored).Options, from.Output(source.Rows).Schema, names...); err != nil {
-			return nil, fmt.Errorf("read the key of %s: %w", n.Title(), err)
-		}
-		if table.keysOf != nil {
-			tables = append(tables, table)
+			if table.keysOf != nil {
+				tables = append(tables, table)
+			}
 		}
 	}
 	r.keyed[name] = tables
 	return tables, nil
+}
+
+// keyedTableOf returns a table without keysOf unless the records of a source replace each other in n.
+func keyedTableOf(tracer *lineage.Tracer, from, n *physical.Node) (_ *keyedTable, err error) {
+	table := &keyedTable{Node: n}
+	var names []string
+	if from != n {
+		key, keepsLast, wholeRow := lastRowKey(n)
+		if !keepsLast || from.Output(source.Rows).Changelog {
+			return table, nil
+		}
+		in, read := tracer.Inputs(n.Stored.ID)[0], tracer.Output(from.Stored.ID)
+		if names = forwardedColumns(read, in.Values(key)); len(names) == 0 {
+			table.inexact, table.keysOf = true, func(*connector.Raw) []string { return []string{""} } // any record can have the same key
+			return table, nil
+		}
+		table.inexact = !wholeRow || len(names) < len(key) || projectedFrom(n) != from || in.Rows() != read.Rows()
+	}
+	table.keysOf, err = topic.RecordKeys(physical.As[source.Config](from.Stored).Options, from.Output(source.Rows).Schema, names...)
+	return table, err
+}
+
+// lastRowKey reports whether an operator keeps the row, or only some values of the row, that has arrived last for a key.
+func lastRowKey(n *physical.Node) (key []string, keepsLast, wholeRow bool) {
+	if key := upsertKey(n); len(key) > 0 {
+		return key, true, true
+	}
+	f := registry.FactsOf(n.Stored)
+	isLast := func(c aggfunc.Call) bool { return c.Fn == "LAST_VALUE" }
+	keepsLast = slices.Contains(f.Nondeterminism, registry.LastRowOfKey) || f.Accumulators != nil && slices.ContainsFunc(f.Accumulators.Calls, isLast)
+	return slices.Concat(n.Key...), keepsLast, false
+}
+
+// aggregates reports whether an operator combines its input rows into results with keys of their own.
+func aggregates(n *physical.Node) bool {
+	return len(n.Stored.State) > 0 && len(n.Outputs) > 0 && len(upsertKey(n)) == 0 && (n.Output(0).Changelog || len(n.Output(0).Keys) > 0)
 }
 
 // projectedFrom returns the nearest node upstream that is not a projection or a filter, or n if it has not exactly one input.
@@ -114,7 +145,7 @@ func (r *rejectedRecord) supersededIn(tables []*keyedTable, skip []string) (ids 
 		case !r.retained:
 			return nil, undeliverable("the topic no longer contains the record, so a later change of its key cannot be ruled out")
 		case !has(true):
-		case t.filtered:
+		case t.inexact:
 			return nil, undeliverable("it could overwrite a later row with the same key in " + t.Title())
 		case has(false):
 			return nil, undeliverable("the record changes several keys, and later records have superseded only some of them")

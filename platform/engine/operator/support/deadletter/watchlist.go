@@ -43,6 +43,8 @@ type Rejection struct {
 	Keys     []uint64   `json:"k,omitempty"` // the hashes of the keys that have not changed since
 	Kind     batch.Kind `json:"c,omitempty"`
 	Obstacle Obstacle   `json:"o,omitempty"`
+	// Headers are those that decoding the record requires, because a dead letter stores none.
+	Headers map[string][]byte `json:"h,omitempty"`
 }
 
 type storedWatchlist struct {
@@ -51,8 +53,8 @@ type storedWatchlist struct {
 	Open   []*Rejection `json:"open"`   // by time
 }
 
-// Watchlist contains the dead letters of a task that are the latest changes of their keys, or have an obstacle. It is not
-// safe for concurrent use.
+// Watchlist contains the dead letters of a task that are the latest changes of their keys, or have an obstacle or headers.
+// It is not safe for concurrent use.
 type Watchlist struct {
 	stored  storedWatchlist
 	task    string
@@ -113,14 +115,14 @@ func (w *Watchlist) Hash(b *batch.Batch, row int) (uint64, bool) {
 // Watching reports whether a change can supersede any dead letter.
 func (w *Watchlist) Watching() bool { return len(w.byKey) > 0 }
 
-// Add returns the time that the dead letter of r must have. Without keys and an obstacle, r is already superseded.
+// Add returns the time that the dead letter of r must have. Without keys, headers and an obstacle, r is already superseded.
 func (w *Watchlist) Add(r Rejection) int64 {
 	r.Time, w.used, w.encoded = Now(), true, nil
 	for _, hash := range r.Keys {
 		w.Change(hash)
 		w.byKey[hash] = &r
 	}
-	if len(r.Keys) > 0 || r.Obstacle != 0 {
+	if len(r.Keys) > 0 || r.Obstacle != 0 || r.Headers != nil {
 		w.stored.Open = append(w.stored.Open, &r)
 	}
 	if oldest := w.stored.Open; len(oldest) > MaxWatched {
