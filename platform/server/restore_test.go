@@ -1,10 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +18,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -55,8 +58,9 @@ func TestAPipelineIsRestoredToAScheduledSavepoint(t *testing.T) {
 	topics := weirv1connect.NewTopicServiceClient(http.DefaultClient, s.URL())
 	pipelines := weirv1connect.NewPipelineServiceClient(http.DefaultClient, s.URL())
 	savepoints := weirv1connect.NewSavepointServiceClient(http.DefaultClient, s.URL())
+	var at *timestamppb.Timestamp
 	restore := func(r *weirv1.RestorePipelineRequest) (*weirv1.RestorePipelineResponse, error) {
-		r.Pipeline, r.At = "sums", timestamppb.Now()
+		r.Pipeline, r.At = "sums", cmp.Or(at, timestamppb.Now())
 		out, err := savepoints.RestorePipeline(ctx, connect.NewRequest(r))
 		if err != nil {
 			return nil, err
@@ -94,10 +98,14 @@ func TestAPipelineIsRestoredToAScheduledSavepoint(t *testing.T) {
 		t.Fatalf("without accepting duplicates: %v", err)
 	}
 	check(pipelines.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Name: "sums"})))
+	at = plan.GetSavepoint().GetCreated()
 	await(func() bool {
-		_, err := restore(&weirv1.RestorePipelineRequest{AllowDuplicates: true})
+		plan, err = restore(&weirv1.RestorePipelineRequest{AllowDuplicates: true})
 		return err == nil
 	})
+	if label := plan.GetPrevious().GetLabel(); label != "before restore" {
+		t.Errorf("the previous state has the label %q", label)
+	}
 	publish(10)
 	until(ctx, t, s.URL(), "SELECT s FROM total", []string{"[17]"})
 	until(ctx, t, s.URL(), "SELECT n FROM copies", []string{"[3]", "[3]", "[4]", "[4]", "[10]"})
@@ -171,4 +179,29 @@ INSERT INTO copies SELECT n FROM numbers;`
 	}))
 	check(pipelines.ResumePipeline(ctx, connect.NewRequest(&weirv1.ResumePipelineRequest{Name: "sums"})))
 	publish(10, "[17]")
+}
+
+func TestARestoreThatCannotSaveTheCurrentStateRequiresConsent(t *testing.T) {
+	t.Parallel()
+	blobs := t.TempDir()
+	o := Options{BlobURL: "file://" + blobs}
+	a, uid := startProduction(t, o)
+	a.run(0, "pipeline resume counts")
+	a.publish(`{"k":"c"}`)
+	a.await("SELECT n FROM totals", "[[3]]")
+	a.run(0, "pipeline stop counts")
+	manifest := controller.ManifestName(uid, *a.job("counts").Last)
+	a.stop()
+	a.check(os.Remove(filepath.Join(blobs, manifest)))
+
+	a = startWithStore(t, a.dir, o)
+	before := a.job("counts").Last.ID
+	expectFailure(t, a.URL(), "would discard the current state", "pipeline", "restore", "counts", "--at", "now", "--yes")
+	if last := a.job("counts").Last; last == nil || last.ID != before {
+		t.Errorf("the rejected restore has replaced checkpoint %d with %v", before, last)
+	}
+	if out := a.run(0, "pipeline restore counts --at now --yes --allow-data-loss"); !strings.Contains(out, "discarded without a savepoint") {
+		t.Errorf("the restore prints %q", out)
+	}
+	a.await("SELECT n FROM totals", "[[3]]")
 }

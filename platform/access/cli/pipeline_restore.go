@@ -82,7 +82,7 @@ file, or start the server with --savepoint-interval.`,
 	return cmd
 }
 
-// restore stops a pipeline, saves its current state and restores it.
+// restore stops a pipeline and restores it.
 func (a *app) restore(ctx context.Context, c *clients, request *weirv1.RestorePipelineRequest) error {
 	name := request.GetPipeline()
 	p := a.startProgress(waiting("stopping " + name))
@@ -91,23 +91,17 @@ func (a *app) restore(ctx context.Context, c *clients, request *weirv1.RestorePi
 	if err != nil {
 		return err
 	}
-	p = a.startProgress(waiting("taking a savepoint of " + name))
-	current, err := c.savepoints.CreateSavepoint(ctx, connect.NewRequest(&weirv1.CreateSavepointRequest{Namespace: a.namespace, Pipeline: name, Label: "before restore"}))
+	p = a.startProgress(waiting("saving the state of " + name))
+	r, err := c.savepoints.RestorePipeline(ctx, connect.NewRequest(request))
 	p.end()
-	var refusal *connect.Error
-	switch {
-	case err == nil:
-		a.confirm("savepoint %s contains the state before the restore; delete it when you no longer need it", current.Msg.GetSavepoint().GetId())
-	case !connect.IsWireError(err) || !errors.As(err, &refusal):
+	if err != nil {
 		return err
-	case !request.GetAllowDataLoss():
-		return usageError(fmt.Errorf("cannot save the current state of pipeline %s, which is now stopped: %s", name, refusal.Message()),
-			"add --allow-data-loss to discard that state, or run weir pipeline resume %s", name)
-	default: // a restore must also work if the current state is damaged
-		a.warn([]string{"the current state is discarded without a savepoint: " + refusal.Message()})
 	}
-	_, err = c.savepoints.RestorePipeline(ctx, connect.NewRequest(request))
-	return err
+	if previous := r.Msg.GetPrevious(); previous != nil {
+		a.confirm("savepoint %s contains the state before the restore; delete it when you no longer need it", previous.GetId())
+	}
+	a.warn(r.Msg.GetWarnings())
+	return nil
 }
 
 // checkRestore rejects what the server would reject, before the pipeline is stopped.

@@ -19,6 +19,9 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
+// beforeRestore labels the savepoint with which a restore can be undone.
+const beforeRestore = "before restore"
+
 // Restore restarts a pipeline's current revision from its newest savepoint at or before a time, and reports the effect
 // on each source and sink.
 func (s *Service) Restore(ctx context.Context, r *weirv1.RestorePipelineRequest) (*weirv1.RestorePipelineResponse, error) {
@@ -63,12 +66,32 @@ func (s *Service) Restore(ctx context.Context, r *weirv1.RestorePipelineRequest)
 	}
 	resume := &catalog.SetDesired{At: s.options.Clock().UnixMicro(), UID: p.UID, Desired: catalog.DesiredRunning}
 	if rewinds {
+		if err := s.saveCurrent(ctx, r, out); err != nil {
+			return nil, err
+		}
 		resume.From = catalog.StartFrom{Savepoint: sp.ID, AllowDuplicates: true}
 	}
 	if _, err := s.options.Node.Propose(ctx, resume); err != nil {
 		return nil, err
 	}
 	return out, nil
+}
+
+// saveCurrent takes a savepoint of the state that a restore replaces. A restore must also work if that state is damaged.
+func (s *Service) saveCurrent(ctx context.Context, r *weirv1.RestorePipelineRequest, out *weirv1.RestorePipelineResponse) error {
+	saved, err := s.create(ctx, &weirv1.CreateSavepointRequest{Namespace: r.GetNamespace(), Pipeline: r.GetPipeline(), Label: beforeRestore})
+	switch {
+	case err == nil:
+		out.Previous = saved.GetSavepoint()
+	case ctx.Err() != nil || !s.options.Node.Leads():
+		return err
+	case !r.GetAllowDataLoss():
+		return problem.Hint(problem.Refuse(pipelines.ErrRefused, "the restore would discard the current state: %v", err),
+			"add --allow-data-loss to discard that state, or run weir pipeline resume %s", r.GetPipeline())
+	default:
+		out.Warnings = append(out.Warnings, fmt.Sprintf("the current state is discarded without a savepoint: %v", err))
+	}
+	return nil
 }
 
 // savepointAt returns a pipeline's newest savepoint that was created at or before a time.

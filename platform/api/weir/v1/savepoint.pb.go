@@ -1085,7 +1085,7 @@ type RestorePipelineRequest struct {
 	At              *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`
 	DryRun          bool                   `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`                            // Only report the effects. The pipeline can be running.
 	AllowDuplicates bool                   `protobuf:"varint,5,opt,name=allow_duplicates,json=allowDuplicates,proto3" json:"allow_duplicates,omitempty"` // Required if a sink would receive duplicates.
-	AllowDataLoss   bool                   `protobuf:"varint,6,opt,name=allow_data_loss,json=allowDataLoss,proto3" json:"allow_data_loss,omitempty"`     // Required if a source no longer has all records after the savepoint.
+	AllowDataLoss   bool                   `protobuf:"varint,6,opt,name=allow_data_loss,json=allowDataLoss,proto3" json:"allow_data_loss,omitempty"`     // Required if a source no longer has all records after the savepoint, or the current state cannot be saved.
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1167,6 +1167,8 @@ type RestorePipelineResponse struct {
 	Savepoint     *Savepoint             `protobuf:"bytes,1,opt,name=savepoint,proto3" json:"savepoint,omitempty"`
 	Sources       []*RestoredSource      `protobuf:"bytes,2,rep,name=sources,proto3" json:"sources,omitempty"`
 	Sinks         []*RestoredSink        `protobuf:"bytes,3,rep,name=sinks,proto3" json:"sinks,omitempty"`
+	Previous      *Savepoint             `protobuf:"bytes,4,opt,name=previous,proto3" json:"previous,omitempty"` // Contains the state that the restore has replaced. Unset if none was replaced or saved.
+	Warnings      []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1218,6 +1220,20 @@ func (x *RestorePipelineResponse) GetSources() []*RestoredSource {
 func (x *RestorePipelineResponse) GetSinks() []*RestoredSink {
 	if x != nil {
 		return x.Sinks
+	}
+	return nil
+}
+
+func (x *RestorePipelineResponse) GetPrevious() *Savepoint {
+	if x != nil {
+		return x.Previous
+	}
+	return nil
+}
+
+func (x *RestorePipelineResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
 	}
 	return nil
 }
@@ -1439,11 +1455,13 @@ const file_weir_v1_savepoint_proto_rawDesc = "" +
 	"\x02at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x17\n" +
 	"\adry_run\x18\x04 \x01(\bR\x06dryRun\x12)\n" +
 	"\x10allow_duplicates\x18\x05 \x01(\bR\x0fallowDuplicates\x12&\n" +
-	"\x0fallow_data_loss\x18\x06 \x01(\bR\rallowDataLoss\"\xab\x01\n" +
+	"\x0fallow_data_loss\x18\x06 \x01(\bR\rallowDataLoss\"\xf7\x01\n" +
 	"\x17RestorePipelineResponse\x120\n" +
 	"\tsavepoint\x18\x01 \x01(\v2\x12.weir.v1.SavepointR\tsavepoint\x121\n" +
 	"\asources\x18\x02 \x03(\v2\x17.weir.v1.RestoredSourceR\asources\x12+\n" +
-	"\x05sinks\x18\x03 \x03(\v2\x15.weir.v1.RestoredSinkR\x05sinks\"\xa5\x02\n" +
+	"\x05sinks\x18\x03 \x03(\v2\x15.weir.v1.RestoredSinkR\x05sinks\x12.\n" +
+	"\bprevious\x18\x04 \x01(\v2\x12.weir.v1.SavepointR\bprevious\x12\x1a\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\"\xa5\x02\n" +
 	"\x0eRestoredSource\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\x1a\n" +
 	"\bendpoint\x18\x02 \x01(\tR\bendpoint\x12H\n" +
@@ -1526,27 +1544,28 @@ var file_weir_v1_savepoint_proto_depIdxs = []int32{
 	2,  // 10: weir.v1.RestorePipelineResponse.savepoint:type_name -> weir.v1.Savepoint
 	20, // 11: weir.v1.RestorePipelineResponse.sources:type_name -> weir.v1.RestoredSource
 	21, // 12: weir.v1.RestorePipelineResponse.sinks:type_name -> weir.v1.RestoredSink
-	0,  // 13: weir.v1.RestoredSource.availability:type_name -> weir.v1.RestoredSource.Availability
-	1,  // 14: weir.v1.RestoredSink.effect:type_name -> weir.v1.RestoredSink.Effect
-	6,  // 15: weir.v1.SavepointService.CreateSavepoint:input_type -> weir.v1.CreateSavepointRequest
-	8,  // 16: weir.v1.SavepointService.ListSavepoints:input_type -> weir.v1.ListSavepointsRequest
-	10, // 17: weir.v1.SavepointService.GetSavepoint:input_type -> weir.v1.GetSavepointRequest
-	12, // 18: weir.v1.SavepointService.ExportSavepoint:input_type -> weir.v1.ExportSavepointRequest
-	14, // 19: weir.v1.SavepointService.ImportSavepoint:input_type -> weir.v1.ImportSavepointRequest
-	16, // 20: weir.v1.SavepointService.DeleteSavepoint:input_type -> weir.v1.DeleteSavepointRequest
-	18, // 21: weir.v1.SavepointService.RestorePipeline:input_type -> weir.v1.RestorePipelineRequest
-	7,  // 22: weir.v1.SavepointService.CreateSavepoint:output_type -> weir.v1.CreateSavepointResponse
-	9,  // 23: weir.v1.SavepointService.ListSavepoints:output_type -> weir.v1.ListSavepointsResponse
-	11, // 24: weir.v1.SavepointService.GetSavepoint:output_type -> weir.v1.GetSavepointResponse
-	13, // 25: weir.v1.SavepointService.ExportSavepoint:output_type -> weir.v1.ExportSavepointResponse
-	15, // 26: weir.v1.SavepointService.ImportSavepoint:output_type -> weir.v1.ImportSavepointResponse
-	17, // 27: weir.v1.SavepointService.DeleteSavepoint:output_type -> weir.v1.DeleteSavepointResponse
-	19, // 28: weir.v1.SavepointService.RestorePipeline:output_type -> weir.v1.RestorePipelineResponse
-	22, // [22:29] is the sub-list for method output_type
-	15, // [15:22] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	2,  // 13: weir.v1.RestorePipelineResponse.previous:type_name -> weir.v1.Savepoint
+	0,  // 14: weir.v1.RestoredSource.availability:type_name -> weir.v1.RestoredSource.Availability
+	1,  // 15: weir.v1.RestoredSink.effect:type_name -> weir.v1.RestoredSink.Effect
+	6,  // 16: weir.v1.SavepointService.CreateSavepoint:input_type -> weir.v1.CreateSavepointRequest
+	8,  // 17: weir.v1.SavepointService.ListSavepoints:input_type -> weir.v1.ListSavepointsRequest
+	10, // 18: weir.v1.SavepointService.GetSavepoint:input_type -> weir.v1.GetSavepointRequest
+	12, // 19: weir.v1.SavepointService.ExportSavepoint:input_type -> weir.v1.ExportSavepointRequest
+	14, // 20: weir.v1.SavepointService.ImportSavepoint:input_type -> weir.v1.ImportSavepointRequest
+	16, // 21: weir.v1.SavepointService.DeleteSavepoint:input_type -> weir.v1.DeleteSavepointRequest
+	18, // 22: weir.v1.SavepointService.RestorePipeline:input_type -> weir.v1.RestorePipelineRequest
+	7,  // 23: weir.v1.SavepointService.CreateSavepoint:output_type -> weir.v1.CreateSavepointResponse
+	9,  // 24: weir.v1.SavepointService.ListSavepoints:output_type -> weir.v1.ListSavepointsResponse
+	11, // 25: weir.v1.SavepointService.GetSavepoint:output_type -> weir.v1.GetSavepointResponse
+	13, // 26: weir.v1.SavepointService.ExportSavepoint:output_type -> weir.v1.ExportSavepointResponse
+	15, // 27: weir.v1.SavepointService.ImportSavepoint:output_type -> weir.v1.ImportSavepointResponse
+	17, // 28: weir.v1.SavepointService.DeleteSavepoint:output_type -> weir.v1.DeleteSavepointResponse
+	19, // 29: weir.v1.SavepointService.RestorePipeline:output_type -> weir.v1.RestorePipelineResponse
+	23, // [23:30] is the sub-list for method output_type
+	16, // [16:23] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_savepoint_proto_init() }

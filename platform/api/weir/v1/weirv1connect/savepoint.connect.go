@@ -68,7 +68,8 @@ type SavepointServiceClient interface {
 	// ImportSavepoint receives an archive from ExportSavepoint and verifies all of its data.
 	ImportSavepoint(context.Context) *connect.ClientStreamForClient[v1.ImportSavepointRequest, v1.ImportSavepointResponse]
 	DeleteSavepoint(context.Context, *connect.Request[v1.DeleteSavepointRequest]) (*connect.Response[v1.DeleteSavepointResponse], error)
-	// RestorePipeline restarts a stopped pipeline from its newest savepoint at or before a time.
+	// RestorePipeline restarts a stopped pipeline from its newest savepoint at or before a time. It first saves
+	// the current state in a savepoint with the label "before restore".
 	RestorePipeline(context.Context, *connect.Request[v1.RestorePipelineRequest]) (*connect.Response[v1.RestorePipelineResponse], error)
 }
 
@@ -188,7 +189,8 @@ type SavepointServiceHandler interface {
 	// ImportSavepoint receives an archive from ExportSavepoint and verifies all of its data.
 	ImportSavepoint(context.Context, *connect.ClientStream[v1.ImportSavepointRequest]) (*connect.Response[v1.ImportSavepointResponse], error)
 	DeleteSavepoint(context.Context, *connect.Request[v1.DeleteSavepointRequest]) (*connect.Response[v1.DeleteSavepointResponse], error)
-	// RestorePipeline restarts a stopped pipeline from its newest savepoint at or before a time.
+	// RestorePipeline restarts a stopped pipeline from its newest savepoint at or before a time. It first saves
+	// the current state in a savepoint with the label "before restore".
 	RestorePipeline(context.Context, *connect.Request[v1.RestorePipelineRequest]) (*connect.Response[v1.RestorePipelineResponse], error)
 }
 
