@@ -171,7 +171,7 @@ func (s *process) restoreWarning() string {
 	if r == nil || s.options.Clock().Sub(r.Detected) > restoreWarningPeriod || !s.singleController() {
 		return ""
 	}
-	const effect = "pipelines continue from their older checkpoints, so they read input from external systems again and publish its output again, even to exactly-once sinks"
+	const effect = "pipelines continue from their older checkpoints, and fail if an exactly-once sink already contains later output"
 	at := r.Detected.UTC().Format(time.RFC3339)
 	if r.Proven {
 		return fmt.Sprintf("the data directory was restored from an older copy (detected at %s); %s", at, effect)
@@ -197,7 +197,7 @@ func (s *process) withOriginFindings(check rpc.Check) rpc.Check {
 			findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: text, Hint: hint})
 		}
 		if warning := s.restoreWarning(); warning != "" {
-			findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: warning, Hint: "check the destinations for duplicates; this warning ends after 24 hours"})
+			findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: warning, Hint: "check at-least-once destinations for duplicates; this warning ends after 24 hours"})
 		}
 		return findings, err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	"github.com/nats-io/nats.go/jetstream"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
@@ -20,6 +21,8 @@ import (
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 func TestACopyOfTheDataDirectoryDeletesNothingOfTheOriginal(t *testing.T) {
@@ -196,7 +199,7 @@ func TestARestoredDataDirectoryReportsOldStreamsAndRepeatedOutput(t *testing.T) 
 	a.check(errors.Join(os.RemoveAll(a.dir), os.Rename(backup, a.dir)))
 
 	a = startWithStore(t, a.dir, o)
-	for command, want := range map[string]string{"topic create later": "is not empty", "doctor": "publish its output again", "pipeline status counts": "was restored from an older copy"} {
+	for command, want := range map[string]string{"topic create later": "is not empty", "doctor": "already contains later output", "pipeline status counts": "was restored from an older copy"} {
 		if stdout, stderr, _ := weir(t, a.URL(), strings.Fields(command)...); !strings.Contains(stdout+stderr, want) {
 			t.Errorf("weir %s does not report %q:\n%s%s", command, want, stdout, stderr)
 		}
@@ -204,4 +207,54 @@ func TestARestoredDataDirectoryReportsOldStreamsAndRepeatedOutput(t *testing.T) 
 	if out := a.run(0, "topic delete events"); strings.Contains(out, "was kept") {
 		t.Errorf("the restored directory does not own its streams: %s", out)
 	}
+}
+
+func TestARestoredDataDirectoryDoesNotRepeatOutput(t *testing.T) {
+	t.Parallel()
+	o := externalNATS(t)
+	a := startWithStore(t, t.TempDir(), o)
+	a.run(0, "topic create events")
+	a.run(0, "topic create payouts")
+	const payouts = "CREATE TABLE payouts (id BIGINT) WITH ('connector' = 'topic', 'topic' = 'payouts', 'format' = 'json');"
+	const query = payouts + "SELECT id FROM payouts ORDER BY id"
+	a.apply("pay", payouts+"INSERT INTO payouts SELECT id FROM events", false)
+	js, err := jsdomain.New(a.conn)
+	a.check(err)
+	_, err = js.CreateStream(a.ctx, jetstream.StreamConfig{Name: "external"})
+	a.check(err)
+	a.apply("copy", "CREATE TABLE copies (id BIGINT) WITH ('connector' = 'nats', 'url' = '"+o.NATSURL+"', 'subject' = 'external', 'format' = 'json'); INSERT INTO copies SELECT id FROM events", false)
+	awaitCopies := func(want uint64) {
+		js, err := jsdomain.New(a.conn)
+		a.check(err)
+		eventually(t, "the nats sink has published", func() bool {
+			s, err := js.Stream(a.ctx, "external")
+			return err == nil && s.CachedInfo().State.Msgs == want
+		})
+	}
+	a.publish(`{"id":1}`)
+	a.await(query, "[[1]]")
+	awaitCopies(1)
+	a.stop()
+	backup := filepath.Join(t.TempDir(), "backup")
+	a.check(os.CopyFS(backup, os.DirFS(a.dir)))
+	a = startWithStore(t, a.dir, o)
+	a.publish(`{"id":2}`)
+	a.await(query, "[[1],[2]]")
+	awaitCopies(2)
+	a.stop()
+	a.check(errors.Join(os.RemoveAll(a.dir), os.Rename(backup, a.dir)))
+
+	a = startWithStore(t, a.dir, o)
+	a.awaitJob("copy", catalog.JobFailed)
+	awaitCopies(2)
+	a.awaitJob("pay", catalog.JobFailed)
+	if stdout, _, _ := weir(t, a.URL(), "pipeline", "status", "pay"); !strings.Contains(stdout, "resume pay --allow-duplicates") {
+		t.Errorf("the status does not name the remedy:\n%s", stdout)
+	}
+	a.run(0, "pipeline resume pay")
+	a.awaitJob("pay", catalog.JobFailed)
+	a.await(query, "[[1],[2]]")
+	a.run(0, "pipeline resume pay --allow-duplicates")
+	a.publish(`{"id":3}`)
+	a.await(query, "[[1],[2],[2],[3]]")
 }

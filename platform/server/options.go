@@ -152,6 +152,8 @@ type Options struct {
 	Log         *slog.Logger
 	Clock       func() time.Time      // nil: time.Now
 	patience    scheduler.ScaleDelays // with load, in tests
+	// letterQuota replaces defaultLetterQuota, in tests.
+	letterQuota uint64
 	// wasmCacheDir replaces the compilation cache in DataDir, in tests.
 	wasmCacheDir string
 	// shadowWait replaces the wait of shadow runs for input, in tests.

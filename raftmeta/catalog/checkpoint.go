@@ -126,7 +126,7 @@ func (tx *txn) commit(at int64, c *Commit) error {
 	}
 	done.Last = &Checkpoint{ID: c.ID, Attempt: c.Attempt, Manifest: c.Manifest, Revision: job.Revision, Time: at, NextTimer: c.NextTimer, Logged: c.Logged}
 	next.retain(tx, job.Last)
-	done.Newest, done.Base, done.LossAccepted, done.Resumed = c.ID, nil, false, false
+	done.Newest, done.Base, done.LossAccepted, done.RepeatsAccepted, done.Resumed = c.ID, nil, false, false, false
 	if c.Revision != 0 {
 		done.Revision = c.Revision
 	}

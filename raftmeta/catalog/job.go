@@ -79,6 +79,7 @@ const (
 const (
 	ErrorDataLost      ErrorClass = "data_lost" // a source's records were deleted before they were read
 	ErrorOutputLost    ErrorClass = "rollback"  // a sink's destination has lost published output
+	ErrorLaterOutput   ErrorClass = "repeats"   // a sink's destination contains output of a checkpoint that the catalog lacks
 	ErrorInDoubt       ErrorClass = "in_doubt"  // it is unknown whether committed output was published
 	ErrorUnpublishable ErrorClass = "rejected"  // committed output can never be published
 	ErrorLimit         ErrorClass = "limit"     // a limit of the namespace is too low
@@ -90,7 +91,7 @@ const ErrorNoFinalCheckpoint ErrorClass = "no_final"
 // Base returns ErrorUser for its subclasses, and any other class unchanged.
 func (c ErrorClass) Base() ErrorClass {
 	switch c {
-	case ErrorDataLost, ErrorOutputLost, ErrorInDoubt, ErrorUnpublishable, ErrorLimit:
+	case ErrorDataLost, ErrorOutputLost, ErrorLaterOutput, ErrorInDoubt, ErrorUnpublishable, ErrorLimit:
 		return ErrorUser
 	}
 	return c
@@ -140,6 +141,8 @@ type Job struct {
 	Doubt    Doubt        `json:"doubt,omitempty"`     // decided about Last's output while it is not published
 	// LossAccepted makes sinks ignore the marks in Last, until the next checkpoint is committed.
 	LossAccepted bool `json:"lost,omitempty"`
+	// RepeatsAccepted makes sinks ignore later output in their destinations, until the next checkpoint is committed.
+	RepeatsAccepted bool `json:"dups,omitempty" format:"48"`
 	// Resumed is set from the resume of a job that a user error has failed until the next checkpoint is committed.
 	Resumed bool `json:"resumed,omitempty"`
 }
@@ -194,6 +197,16 @@ func (j *Job) RunsAny() bool {
 
 // Unpublished tells whether the last checkpoint's output may not be visible yet.
 func (j *Job) Unpublished() bool { return j.Last != nil && j.Last.ID > j.Publish }
+
+// MayRepeat reports whether the user has chosen to start the job from a state that can precede some published output.
+func (j *Job) MayRepeat() bool {
+	return j.RepeatsAccepted || j.Newest != 0 && (j.Last == nil || j.Last.ID != j.Newest)
+}
+
+// HasLaterOutput reports whether the job has failed because it would repeat output.
+func (j *Job) HasLaterOutput() bool {
+	return !j.State.Active() && j.Error != nil && j.Error.Class == ErrorLaterOutput
+}
 
 // Restore names the manifest to open on a start; it is zero for a start without state.
 func (j *Job) Restore() Digest {

@@ -337,6 +337,8 @@ type SetDesired struct {
 	Doubt Doubt `json:"doubt,omitempty"`
 	// AcceptLoss sets Job.LossAccepted.
 	AcceptLoss bool `json:"accept_loss,omitempty"`
+	// AcceptRepeats sets Job.RepeatsAccepted and counts a divergence, if Job.HasLaterOutput.
+	AcceptRepeats bool `json:"accept_repeats,omitempty" format:"48"`
 }
 
 func (c *SetDesired) apply(tx *txn) error {
@@ -363,11 +365,15 @@ func (c *SetDesired) apply(tx *txn) error {
 			return err
 		}
 	}
+	if c.AcceptRepeats && p.Job.HasLaterOutput() {
+		next.Job.RepeatsAccepted = true
+		next.divergeIf(tx, true)
+	}
 	again := c.Desired == DesiredRunning && next.Job.again(c.At)
 	if again && p.Job.Error != nil && p.Job.Error.Class == ErrorUser && tx.Settings.recordsDivergences() {
 		next.Job.Resumed = true
 	}
-	if p.Desired == c.Desired && c.From == (StartFrom{}) && c.Doubt == "" && !c.AcceptLoss && !again {
+	if p.Desired == c.Desired && c.From == (StartFrom{}) && c.Doubt == "" && !c.AcceptLoss && !c.AcceptRepeats && !again {
 		return nil
 	}
 	next.Desired = c.Desired

@@ -118,7 +118,8 @@ func Run(ctx context.Context, o Options) (err error) {
 		left.tell(quiet(o.Log), true)
 		err = errors.Join(err, kept.close())
 	}()
-	if err := w.Start(worker.Start{Pipeline: p.file.Name.Value, UID: localUID, Attempt: 1, Graph: plan.Graph, Ephemeral: true, Bounded: isBounded(plan.Graph, inputs)}); err != nil {
+	endless := endlessSources(plan.Graph, inputs)
+	if err := w.Start(worker.Start{Pipeline: p.file.Name.Value, UID: localUID, Attempt: 1, Graph: plan.Graph, Ephemeral: true, Bounded: len(endless) == 0, EndlessSources: endless}); err != nil {
 		return err
 	}
 	tasks := w.Job(localUID).Tasks()
@@ -135,16 +136,14 @@ func Run(ctx context.Context, o Options) (err error) {
 	return checkRejections(tasks)
 }
 
-// isBounded reports whether every source of a run ends.
-func isBounded(g *jobgraph.Graph, inputs map[string]Input) bool {
-	for _, stage := range g.Stages {
-		for i := range stage.Operators {
-			if op := &stage.Operators[i]; op.Kind == source.Kind && inputs[op.ID] == nil && !sourcebound.IsBounded(op) {
-				return false
-			}
+// endlessSources returns the IDs of a run's sources that do not end.
+func endlessSources(g *jobgraph.Graph, inputs map[string]Input) (ids []string) {
+	for _, op := range g.Operators() {
+		if op.Kind == source.Kind && inputs[op.ID] == nil && !sourcebound.IsBounded(op) {
+			ids = append(ids, op.ID)
 		}
 	}
-	return true
+	return ids
 }
 
 const localUID = "local"

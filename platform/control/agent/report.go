@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/control/cluster"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -169,6 +170,8 @@ func classOf(err error) catalog.ErrorClass {
 		return catalog.ErrorDataLost
 	case errors.As(err, new(*connector.OutputLost)):
 		return catalog.ErrorOutputLost
+	case errors.As(err, new(*sink.LaterOutputError)):
+		return catalog.ErrorLaterOutput
 	case errors.Is(err, connector.ErrInDoubt):
 		return catalog.ErrorInDoubt
 	case errors.Is(err, connector.ErrUnpublishable):
@@ -189,7 +192,8 @@ func owns(err error) bool {
 	var user userFault
 	var lost *connector.DataLost
 	var damage *snapshot.DamageError
-	if errors.As(err, &lost) || errors.As(err, new(*connector.OutputLost)) || errors.As(err, &damage) || errors.Is(err, connector.ErrInDoubt) {
+	if errors.As(err, &lost) || errors.As(err, new(*connector.OutputLost)) || errors.As(err, new(*sink.LaterOutputError)) ||
+		errors.As(err, &damage) || errors.Is(err, connector.ErrInDoubt) {
 		return false
 	}
 	return errors.As(err, &user) && user.UserFault() || errors.Is(err, connector.ErrPermanent)

@@ -94,7 +94,7 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 		}
 	}
 	s.Resyncs = resyncRequests(p, s.Graph)
-	s.OnePass = p.Freshness().OnePass
+	s.OnePass, s.ChecksLaterOutput = p.Freshness().OnePass, !p.Job.MayRepeat()
 	s.Resumed, s.InexactSinks = p.Job.Resumed, p.Restored || p.Divergences > 0
 	s.AwaitPublished = func(ctx context.Context, checkpoint uint64) { a.awaitPublished(ctx, p.UID, checkpoint) }
 	s.Newest = func(ctx context.Context, region int, attempt uint64) (*snapshot.Manifest, error) {

@@ -47,6 +47,9 @@ type Context struct {
 	RestoredFrom uint64
 	// Doubt is the user's decision about that checkpoint's in-doubt output.
 	Doubt connector.Doubt
+	// ChecksLaterOutput reports that the catalog records no checkpoint after RestoredFrom, so a sink must reject a destination
+	// that contains the output of one.
+	ChecksLaterOutput bool
 	// Trial reports that the revision is unproven, and can be rolled back automatically to one that ran successfully.
 	Trial bool
 	// PreviousConfig is the operator's configuration in that other revision, or nil if it is unknown or had no such operator.

@@ -212,6 +212,8 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		SpillDir:  t.services.SpillDir,
 		CatchesUp: t.spec.Job.CatchesUp, LoadsBroadcast: t.spec.Job.LoadsBroadcast[n.spec.ID],
 		Ephemeral: t.spec.Job.Ephemeral, RepeatableInput: t.spec.Job.RepeatableInput[n.spec.ID],
+
+		ChecksLaterOutput: t.spec.Job.ChecksLaterOutput,
 	}
 	n.about, n.hooks, n.lastBarrier = about, hooksOf(n.op), checkpoint
 	if n.state != nil {

@@ -54,6 +54,8 @@ type Job struct {
 	CatchesUp   bool            // likewise
 	Bounded     bool            // an ephemeral job reads all of its input to the end
 	DeadLetters json.RawMessage // configuration of the sink of dead letters; nil: there is none
+	// ChecksLaterOutput sets the field of operator.Context.
+	ChecksLaterOutput bool
 	// InexactSinks is set if destinations can contain rows that the state lacks.
 	InexactSinks bool
 	Graph        *jobgraph.Graph // required only to route batches with a restriction

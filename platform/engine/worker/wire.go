@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/engine/runtime"
+	"github.com/weirstream/weir/platform/engine/runtime/audience"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
 	"github.com/weirstream/weir/platform/engine/runtime/omissions"
@@ -61,7 +62,7 @@ func (r *region) wire(g jobgraph.Region) error {
 			}
 			spec.Job.NarrowKeys, spec.Job.Bounded, spec.Job.CatchesUp = s.Graph.NarrowKeys(), s.Bounded, catchesUp
 			spec.Job.InexactSinks, spec.Job.LoadsBroadcast, spec.Job.RepeatableInput = s.InexactSinks, loaders, repeatable
-			spec.Job.Resyncs = s.Resyncs
+			spec.Job.Resyncs, spec.Job.ChecksLaterOutput = s.Resyncs, s.ChecksLaterOutput
 			r.tasks = append(r.tasks, runtime.NewTask(spec, r.services(), r))
 			r.inboxes = append(r.inboxes, spec.Inbox)
 		}
@@ -83,10 +84,12 @@ func (r *region) wire(g jobgraph.Region) error {
 }
 
 func (s *Start) broadcastLoaders() map[string]bool {
-	if s.Ephemeral && !s.Bounded {
-		return nil // neither a barrier nor the end of the input would end the wait
-	}
-	loaders, _ := registry.BroadcastLoaders(s.Graph, func(id string) bool { return s.Manifest != nil && len(itemsOf(s.Manifest, id)) > 0 })
+	loaders, _ := registry.BroadcastLoaders(s.Graph, func(id string) bool {
+		if s.Ephemeral { // without barriers, only the end of the broadcast inputs ends the wait
+			return audience.New(s.Graph).Consumers.Closure(s.EndlessSources...)[id]
+		}
+		return s.Manifest != nil && len(itemsOf(s.Manifest, id)) > 0
+	})
 	return loaders
 }
 

@@ -156,6 +156,8 @@ type Start struct {
 	Doubt connector.Doubt
 	// LossAccepted is set if the user has accepted that destinations lack output of that checkpoint or earlier ones.
 	LossAccepted bool
+	// ChecksLaterOutput sets the field of operator.Context.
+	ChecksLaterOutput bool
 	// Trial: the revision has shown nothing yet, and one that ran well can take its place.
 	Trial bool
 	// PreviousConfigs contains the operator configurations of that other revision by operator ID.
@@ -170,6 +172,8 @@ type Start struct {
 	OnePass bool
 	// Bounded promises that an ephemeral job reaches the end of its input, so retractable errors can wait for it.
 	Bounded bool
+	// EndlessSources are the IDs of an ephemeral job's unbounded sources. It is required if the job has broadcast inputs.
+	EndlessSources []string
 	// Slots says who holds each slot: slot i is the i-th task of every stage that
 	// is wide enough. None: all are here.
 	Slots []Peer

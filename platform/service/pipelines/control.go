@@ -76,7 +76,8 @@ func (s *Service) ResumePipeline(ctx context.Context, p *catalog.Pipeline, r *we
 	if r.GetAcceptDataLoss() && (!AtRest(p) || p.Job.Last == nil) {
 		return nil, problem.Hint(problem.Refuse(ErrRefused, "cannot resume pipeline %s: only a stopped or failed job that has a checkpoint can accept lost output", p.Name), "omit --accept-data-loss")
 	}
-	now, err := s.desire(ctx, p, &catalog.SetDesired{Desired: catalog.DesiredRunning, From: from, Doubt: doubt, AcceptLoss: r.GetAcceptDataLoss()})
+	now, err := s.desire(ctx, p, &catalog.SetDesired{Desired: catalog.DesiredRunning, From: from, Doubt: doubt, AcceptLoss: r.GetAcceptDataLoss(),
+		AcceptRepeats: r.GetAllowDuplicates() && p.Job.HasLaterOutput()})
 	if from.Checkpoint != 0 && errors.Is(err, catalog.ErrNotFound) {
 		err = problem.Hint(err, "run weir checkpoint list %s to see the retained checkpoints", p.Name)
 	}

@@ -18,7 +18,7 @@ func ErrorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 			"if the cause was outside the pipeline and its input, weir pipeline resume %[1]s continues the backfill", p.Name)
 	case class == catalog.ErrorDataLost && p.Job.Last == nil && base != nil:
 		return fmt.Sprintf("start from a later savepoint (see weir savepoint list); or, to keep the state and read topics from their earliest records, run weir pipeline apply FILE --from-savepoint %s "+
-			"--positions start (weir pipeline status %s --file > FILE saves the file); a CDC source then misses the deletes that followed the savepoint",
+			"--positions start (weir pipeline status %s --file > FILE saves the file); a CDC source would then miss the deletes that followed the savepoint, so it also requires --allow-dropped-state",
 			base.Savepoint, p.Name)
 	case class == catalog.ErrorDataLost:
 		return fmt.Sprintf("if compaction removed tombstones, or a sink has repaired the topic, run weir pipeline apply FILE --backfill; otherwise, to skip the lost records, add 'on_data_lost' = 'skip' to the table in SQL, or options: {on_data_lost: skip} to the source in a pipeline file "+
@@ -29,6 +29,9 @@ func ErrorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 		return fmt.Sprintf("bring back the destination's missing data and run weir pipeline resume %[1]s; or write the output again from a checkpoint or savepoint "+
 			"that precedes the loss (see weir checkpoint list %[1]s and weir savepoint list); or, to continue without the lost output, "+
 			"run weir pipeline resume %[1]s --accept-data-loss; with CDC sources, weir pipeline resync %[1]s repairs mirrors and keyed database tables", p.Name)
+	case class == catalog.ErrorLaterOutput:
+		return fmt.Sprintf("the data directory or the catalog was restored from an earlier state, or a copy of it also runs; stop any such copy, "+
+			"remove the later output from the destination or accept the duplicates, and run weir pipeline resume %s --allow-duplicates", p.Name)
 	case class == catalog.ErrorInDoubt:
 		return fmt.Sprintf("check whether the topic contains the output of that checkpoint, then run weir pipeline resume %s with "+
 			"--assume-published (skips the output, which is lost if it is missing) or --publish-again (duplicates it if it is present)", p.Name)

@@ -13,6 +13,7 @@ import (
 // Barrier ends the epoch. An exactly-once sink puts its output into the snapshot, and an at-least-once sink waits until
 // its output is stored.
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
+	o.scheduleQuotaCheck()
 	if o.config.Guarantee == connector.AtLeastOnce {
 		o.committer.add(newEpoch(b.ID, nil))
 		return operator.Snapshot{Items: append(o.keys.items(), o.progress.items(o.ctx.Task)...), Ready: o.mark()}, nil
@@ -43,8 +44,9 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	e := newEpoch(b.ID, append(o.spilled, prepared...))
 	e.retained = o.retention != nil && len(o.spilled) == 0
 	o.beginEpoch(b.ID)
+	unchecked := o.laterOutputItems()
 	s, err := o.snapshot(b, e, prepared[0].Writer)
-	s.Items = slices.Concat(s.Items, o.checkTableID(), o.keys.items(), o.progress.items(o.ctx.Task))
+	s.Items = slices.Concat(s.Items, o.checkTableID(), unchecked, o.keys.items(), o.progress.items(o.ctx.Task))
 	return s, err
 }
 

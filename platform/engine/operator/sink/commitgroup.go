@@ -111,6 +111,9 @@ func (g *commitGroup) publish(ctx context.Context) (progress bool, err error) {
 func (g *commitGroup) publishParts(ctx context.Context, parts []connector.GroupMember) error {
 	g.members[0].destination.Lock()
 	defer g.members[0].destination.Unlock()
+	if err := g.checkLaterOutput(ctx, parts); err != nil {
+		return err
+	}
 	for {
 		for i, m := range g.members {
 			earlier := markSet{}
@@ -126,16 +129,21 @@ func (g *commitGroup) publishParts(ctx context.Context, parts []connector.GroupM
 	}
 }
 
+// emptyParts returns the members without transactions.
+func (g *commitGroup) emptyParts() []connector.GroupMember {
+	parts := make([]connector.GroupMember, len(g.members))
+	for i, m := range g.members {
+		parts[i].Sink = m.sink
+	}
+	return parts
+}
+
 // check compares the marks of all members with the destination.
 func (g *commitGroup) check(ctx context.Context) error {
 	if g.publisher != nil && !g.joined && slices.ContainsFunc(g.members, (*Operator).hasMarksToCheck) { // lets the members share a connection
-		parts := make([]connector.GroupMember, len(g.members))
-		for i, m := range g.members {
-			parts[i].Sink = m.sink
-		}
 		ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 		defer cancel()
-		if err := g.publishParts(ctx, parts); err != nil {
+		if err := g.publishParts(ctx, g.emptyParts()); err != nil {
 			return err
 		}
 		g.joined = true

@@ -44,6 +44,7 @@ type letters struct {
 	writer    connector.Writer // nil until the first dead letter
 	dead      *deadletter.Writer
 	keys      *rejectedKeys
+	quota     letterQuota
 
 	// late counts the rows of transaction lateIn that are dead letters already. Only the committer uses them.
 	late   map[rowID]int
@@ -94,6 +95,7 @@ func (l *letters) take(ctx context.Context, b *batch.Batch, refused *connector.R
 		}
 		l.dead = deadletter.NewWriter(l.ctx.Identity, 0, letterbox{l.writer})
 	}
+	l.quota.written.Store(true)
 	setBatch(refused, b)
 	times := l.keys.reject(refused, b)
 	for i, r := range refused.Rows {
@@ -125,6 +127,7 @@ func (l *letters) takeLate(ctx context.Context, b *batch.Batch, refused *connect
 		counts[id]++
 		return counts[id] <= l.late[id]
 	})
+	l.quota.written.Store(true)
 	late := letters{deps: l.deps, ctx: l.ctx, guarantee: connector.AtLeastOnce, keys: l.keys}
 	if err := late.take(ctx, nil, &fresh); err != nil {
 		return nil, errors.Join(err, late.close())

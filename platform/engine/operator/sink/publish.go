@@ -70,6 +70,9 @@ func (o *Operator) publish(ctx context.Context, t connector.Transaction) error {
 	if isDeferred(t) {
 		return o.publishDeferred(ctx, &t)
 	}
+	if err := o.checkLaterOutput(ctx); err != nil {
+		return err
+	}
 	err = o.sink.Publish(ctx, t)
 	var refused *connector.Refused
 	if !errors.As(err, &refused) {

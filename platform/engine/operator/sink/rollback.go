@@ -19,7 +19,7 @@ const (
 
 var errAdoptedTooEarly = errors.New("the NATS host restarted while the marks were being read")
 
-// watchDestination returns a watcher that calls check periodically. It fails when output is lost.
+// watchDestination returns a watcher that calls check periodically. It fails when output is lost or would be repeated.
 func (o *Operator) watchDestination(check func(context.Context) error) watcher {
 	policy := backoff.Policy{Initial: firstCheckRetry, Max: checkInterval}
 	retry, failing := policy.Start(), false
@@ -29,7 +29,7 @@ func (o *Operator) watchDestination(check func(context.Context) error) watcher {
 		case err == nil:
 			retry, failing = policy.Start(), false
 			return checkInterval, nil
-		case errors.As(err, new(*connector.OutputLost)) || ctx.Err() != nil:
+		case errors.As(err, new(*connector.OutputLost)) || errors.As(err, new(*LaterOutputError)) || ctx.Err() != nil:
 			return 0, err
 		case !failing:
 			o.ctx.Log.Warn("cannot check whether the destination has lost output; retrying", "error", err)
@@ -55,6 +55,9 @@ func (o *Operator) checkDestination(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	if err := o.adoptMarks(ctx); err != nil {
+		return err
+	}
+	if err := o.checkLaterOutput(ctx); err != nil {
 		return err
 	}
 	for {

@@ -86,13 +86,15 @@ func (d *markedTable) CheckMarks(_ context.Context, marks []connector.Mark) erro
 	return nil
 }
 
-func (d *markedTable) ReadMarks(_ context.Context, w connector.WriterID) (marks []connector.Mark, _ error) {
+func (d *markedTable) ReadMarks(_ context.Context, w connector.WriterID) (marks []connector.Mark, err error) {
 	d.edit(func() {
-		if d.marks[w] > 0 {
+		if d.down {
+			err = errors.New("unavailable")
+		} else if d.marks[w] > 0 {
 			marks = []connector.Mark{{Writer: w, Checkpoint: d.marks[w]}}
 		}
 	})
-	return marks, nil
+	return marks, err
 }
 
 type markedTableWriter struct{ deferredWriter }
@@ -120,6 +122,8 @@ type markedJob struct {
 	config string
 	doubt  connector.Doubt
 	tasks  []*Operator
+	// mayRepeat is the result of catalog.Job.MayRepeat.
+	mayRepeat bool
 
 	checkpoint uint64
 	items      []snapshot.Item
@@ -162,7 +166,8 @@ func (j *markedJob) restart(parallelism int, published bool) {
 		err := o.Open(&operator.Context{
 			Identity: operator.Identity{PipelineUID: "p", Operator: "out", Task: task, Parallelism: parallelism},
 			Config:   json.RawMessage(j.config), Inputs: []*schema.Schema{rowSchema}, Restored: restored, RestoredFrom: j.checkpoint, Doubt: j.doubt,
-			Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{}, DeadLetters: json.RawMessage("{}"), Published: func(uint64) {},
+			ChecksLaterOutput: !j.mayRepeat,
+			Log:               slog.New(slog.DiscardHandler), Meter: &operator.Meter{}, DeadLetters: json.RawMessage("{}"), Published: func(uint64) {},
 			Fail: func(err error) {
 				j.mu.Lock()
 				defer j.mu.Unlock()
@@ -345,14 +350,14 @@ var rollbackCases = map[string]func(j *markedJob, rollBack func()){
 	"not after restoring a savepoint": func(j *markedJob, rollBack func()) {
 		j.stop()
 		rollBack()
-		j.checkpoint = 0
+		j.checkpoint, j.mayRepeat = 0, true
 		j.restart(2, true)
 		j.expectRunning()
 	},
 	"not after resuming from an older checkpoint": func(j *markedJob, _ func()) {
 		older := j.items
 		j.publish(0, 1)
-		j.items = older
+		j.items, j.mayRepeat = older, true
 		j.restart(2, true)
 		j.publish(0, 1)
 		j.expectRunning()

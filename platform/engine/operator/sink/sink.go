@@ -60,6 +60,8 @@ type Deps struct {
 	DurableTopics bool
 	// AwaitedID is the operator ID of the sink whose output callers wait for. It never delays a checkpoint.
 	AwaitedID string
+	// CheckLetters returns a permanent error if the dead-letter sink with a configuration has reached its quota. It can be nil.
+	CheckLetters func(ctx context.Context, config json.RawMessage) error
 	// Place identifies a sink's table and marks regardless of the server. It is empty if a missing mark proves no loss. It can be nil.
 	Place func(kind string, options json.RawMessage) string
 }
@@ -87,6 +89,7 @@ type Operator struct {
 	retention  *retention   // can be nil
 	letters    letters
 	keys       rejectedKeys
+	later      laterOutput
 	pending    pendingRows
 	progress   *progress         // can be nil
 	newest     *batch.LastPerKey // nil: every row is written
@@ -210,6 +213,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		return err
 	}
 	o.adopt = o.adopt && o.detectsRollbacks()
+	o.restoreLaterOutput()
 	o.retention, o.group = o.openRetention(), &commitGroup{members: []*Operator{o}}
 	if err := errors.Join(o.restoreOmissions(), o.openPending()); err != nil {
 		return err
@@ -263,6 +267,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 // write gives rows to the writer, and those that it refuses to the dead letters.
 func (o *Operator) write(b *batch.Batch) error {
 	if o.ctx.Inputs[0].Equal(deadletter.Schema) {
+		o.letters.quota.written.Store(true)
 		return writeLetters(o.writer, b)
 	}
 	o.answer.Begin()

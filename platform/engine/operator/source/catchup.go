@@ -13,6 +13,9 @@ const MaxCatchUp = 15 * time.Minute
 // noteCatchUp records when a split has delivered everything that was stored before the source opened.
 func (o *Operator) noteCatchUp(s *split, f *fetched) {
 	s.backlogRead = s.backlogRead || f.Drained || f.Hold != connector.BeforeHold || !f.Unordered && f.Stored > o.catchUpSince
+	if !s.backlogRead && o.catchUpSince != 0 && f.Lag == 0 { // an endless generator without a rate is never drained, and has no backlog
+		s.backlogRead = o.replay() == connector.ReplayGenerated
+	}
 }
 
 // catchingUp reports whether barriers must wait for the stored backlog.

@@ -28,7 +28,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
 		return fmt.Errorf("read configuration: %w", err)
 	}
-	if ctx.CatchesUp || ctx.LoadsBroadcast && o.replay() != connector.ReplayGenerated { // a generator may never be drained
+	if ctx.CatchesUp || ctx.LoadsBroadcast {
 		o.catchUpSince = ctx.Clock()
 	}
 	o.startRecorder()

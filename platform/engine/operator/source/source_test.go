@@ -141,6 +141,8 @@ type rig struct {
 	marks  []element.Watermark
 	source *script
 
+	loadsBroadcast bool
+
 	lagEvery time.Duration
 	columns  *schema.Schema // nil: rowSchema
 }
@@ -186,7 +188,7 @@ func (r *rig) open(s connector.Source, config string, restored []snapshot.Item) 
 	r.ctx = &operator.Context{
 		Identity: operator.Identity{Pipeline: "p", Operator: "in", Parallelism: 1},
 		Config:   json.RawMessage(config), Outputs: []*schema.Schema{cmp.Or(r.columns, rowSchema), deadletter.Schema}, Restored: restored,
-		Output: r, Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{},
+		Output: r, Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{}, LoadsBroadcast: r.loadsBroadcast,
 		Clock: func() int64 { return r.clock },
 		Wake: func() {
 			select {

@@ -80,7 +80,26 @@ func (s *sink) findLoss(ctx context.Context, marks []connector.Mark) (*connector
 	return nil, nil
 }
 
-// ReadMarks implements connector.RollbackDetector. It returns no marks, because the next transaction leaves one.
-func (*sink) ReadMarks(context.Context, connector.WriterID) ([]connector.Mark, error) {
-	return nil, nil
+// ReadMarks implements connector.RollbackDetector. It finds a mark only if the writer has published the newest message of the sink's
+// subjects. The mark has no detail, so CheckMarks ignores it.
+func (s *sink) ReadMarks(ctx context.Context, w connector.WriterID) (marks []connector.Mark, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.publisher.server = &s.server
+	err = s.publisher.attempt(func() error {
+		ctx, cancel := context.WithTimeout(ctx, connectFor)
+		defer cancel()
+		stream, err := s.publisher.js.StreamNameBySubject(ctx, s.pattern)
+		if errors.Is(err, jetstream.ErrStreamNotFound) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		newest, err := s.publisher.get(ctx, stream, selector{Last: s.pattern})
+		if checkpoint, _, ours := newest.origin(writerToken(w)); ours {
+			marks = []connector.Mark{{Writer: w, Checkpoint: checkpoint}}
+		}
+		return err
+	})
+	return marks, err
 }
