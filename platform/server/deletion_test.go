@@ -2,7 +2,9 @@ package server
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -75,6 +77,31 @@ func TestWorkflowsAndUnreadMessagesAreKept(t *testing.T) {
 	a.run(0, "pipeline resume flows")
 	awaitWorkflow("third")
 	a.run(0, "pipeline delete flows --accept-data-loss")
+}
+
+func TestMessagesThatWaitForARemoteFunctionAreKept(t *testing.T) {
+	t.Parallel()
+	called := make(chan struct{})
+	signal := sync.OnceFunc(func() { close(called) })
+	unavailable := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		signal()
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer unavailable.Close()
+	a := startWithStore(t, t.TempDir(), Options{})
+	_, err := a.pipelineClient().ApplyPipeline(a.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{
+		File: "pipeline: calls\nfunctions: {remote: [{types: [test/remote], url: '" + unavailable.URL + "'}]}\n"}))
+	a.check(err)
+	_, err = weirv1connect.NewFunctionServiceClient(http.DefaultClient, a.URL()).Send(a.ctx, connect.NewRequest(&weirv1.SendRequest{
+		Messages: []*weirv1.FunctionMessage{{Type: "test/remote", Id: "a", Typename: "io.weir/text", Value: []byte("hello")}}}))
+	a.check(err)
+	select {
+	case <-called: // a request waits for the checkpoint that contains its message
+	case <-a.ctx.Done():
+		t.Fatal("the function was not called")
+	}
+	expectFailure(t, a.URL(), "the messages that are queued in", "pipeline", "delete", "calls")
+	a.run(0, "pipeline delete calls --accept-data-loss")
 }
 
 func TestARecreatedInsertMustBeNamed(t *testing.T) {

@@ -340,6 +340,25 @@ func TestTheMarkCrossesTopicsAndViews(t *testing.T) {
 	if out := r.cli("sql", "-e", "SELECT n FROM second"); !strings.Contains(out, "topic second depends on pipeline writer") {
 		t.Errorf("the query of the topic prints %q", out)
 	}
+	expectFailure(t, r.url, "pipeline relay reads topic first, and sink first is incomplete", "pipeline", "delete", "writer")
+	expectFailure(t, r.url, "pipeline p reads topic second", "pipeline", "delete", "relay")
 	r.cli("deadletter", "delete", "writer", "--up-to", "999999999")
+	r.await("")
+	r.cli("pipeline", "delete", "writer")
+}
+
+func TestABackfillKeepsTheMarkOfAnAppendOnlySink(t *testing.T) {
+	t.Parallel()
+	r := startIncompleteRig(t)
+	table := fmt.Sprintf("CREATE TABLE quotients (q INT) WITH ('connector' = 'sqlite', 'path' = '%s/q.db', 'table' = 'q');", t.TempDir())
+	script := editingSettings + eventsTable + table + "INSERT INTO quotients SELECT 10 / v FROM events;"
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil)
+	r.publish("events", 0, `{"k":1,"v":0}`)
+	r.await("quotients=1/0/0")
+	corrected := &weirv1.ApplyPipelineRequest{File: strings.Replace(script, "10 / v", "v", 1) + totalView, Backfill: true, AllowDroppedState: true}
+	r.mustApply(corrected, nil)
+	r.await("quotients=0/0/0!")
+	r.cli("pipeline", "acknowledge", "p")
+	r.mustApply(corrected, nil)
 	r.await("")
 }

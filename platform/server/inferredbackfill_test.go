@@ -33,7 +33,7 @@ func TestABackfillOfAnUnchangedFileRewritesSinksAfterASchemaChange(t *testing.T)
 	e.until(sink+"SELECT id FROM copied", []string{"[1]", "[2]"})
 }
 
-func TestRestartingACDCSourceFromASavepointWarnsOfMissedDeletes(t *testing.T) {
+func TestRestartingACDCSourceFromASavepointRequiresConsent(t *testing.T) {
 	t.Parallel()
 	db := postgresForCDC(t)
 	e, table := startEditing(t), db.Table(t, "id INT PRIMARY KEY")
@@ -47,7 +47,12 @@ func TestRestartingACDCSourceFromASavepointWarnsOfMissedDeletes(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.stop(name)
-	out, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: script, FromSavepoint: saved.Msg.GetSavepoint().GetId(), Positions: "start", AllowDuplicates: true}))
+	request := &weirv1.ApplyPipelineRequest{File: script, FromSavepoint: saved.Msg.GetSavepoint().GetId(), Positions: "start", AllowDuplicates: true}
+	if _, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(request)); err == nil || !strings.Contains(err.Error(), "would keep the rows that were deleted") {
+		t.Fatalf("without consent: %v", err)
+	}
+	request.AllowDroppedState = true
+	out, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(request))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
@@ -120,4 +122,29 @@ func TestPendingRowsAreDiscardedOnlyOnRequest(t *testing.T) {
 	if _, stderr, exit := weir(t, e.url, "pipeline", "delete", "p"); exit != 0 {
 		t.Errorf("deleting a pipeline without pending rows: %s", stderr)
 	}
+}
+
+func TestDroppingAPipelineWithPendingRowsRequiresCascade(t *testing.T) {
+	t.Parallel()
+	db := postgresForCDC(t)
+	e := startEditing(t, "events")
+	child := db.Table(t, "id INT PRIMARY KEY REFERENCES "+db.Table(t, "id INT PRIMARY KEY"))
+	define := func(sql string) error {
+		_, err := weirv1connect.NewQueryServiceClient(http.DefaultClient, e.url).DefineTables(e.ctx, connect.NewRequest(&weirv1.DefineTablesRequest{Sql: sql}))
+		return err
+	}
+	if err := define("CREATE PERSISTENT TABLE source (id INT) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');" +
+		"CREATE PERSISTENT TABLE child (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH (" + e.databaseOptions("postgres", db.URL(), postgrestest.Admin, postgrestest.Password, child) + ");" +
+		"CREATE PIPELINE p AS INSERT INTO child SELECT id FROM source"); err != nil {
+		t.Fatal(err)
+	}
+	e.publish("events", 0, `{"id":1}`)
+	e.untilPendingRows(true)
+	if err := define("DROP PIPELINE p"); err == nil || !strings.Contains(err.Error(), "1 pending row of sink") {
+		t.Fatalf("without CASCADE: %v", err)
+	}
+	if err := define("DROP PIPELINE p CASCADE"); err != nil {
+		t.Fatal(err)
+	}
+	expectFailure(t, e.url, "no such pipeline", "pipeline", "status", "p")
 }

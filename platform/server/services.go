@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/workflows"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"github.com/weirstream/weir/scheduler"
 )
 
@@ -36,6 +37,12 @@ func (s *process) services() error {
 		CheckDestination: s.checkDestination, CountPending: s.countPending,
 		UnfinishedWorkflows: func(ctx context.Context, p *catalog.Pipeline) (string, error) {
 			return s.census.Reader.Unfinished(ctx, p)
+		},
+		QueuedMessages: func(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph) (string, error) {
+			return s.census.Reader.Queued(ctx, p, g)
+		},
+		MarkedReader: func(ctx context.Context, p *catalog.Pipeline) string {
+			return s.pipelines.Completeness.MarkedReader(ctx, p)
 		},
 		Interrupt:  func(uid string) { s.controller.Tell(scheduler.InterruptRequested{UID: uid}) },
 		OpenSource: s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker),

@@ -25,8 +25,8 @@ controllers survive, choose the one with the highest term. If the terms are equa
 choose the one with the highest entry index.
 
 Changes that were stored only on the lost controllers are lost. Jobs restart from the
-latest checkpoint that this controller has recorded, so output that was published
-after that checkpoint is duplicated, even with exactly-once sinks.
+latest checkpoint that this controller has recorded. A job fails if an exactly-once
+sink already contains later output, until you resume it with --allow-duplicates.
 
 After recovery, start the server as before, then add controllers with empty data
 directories. Never restart the other controllers on their old data directories: they

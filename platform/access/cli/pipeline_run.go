@@ -103,7 +103,8 @@ to 15 seconds for the job to start.
 To resume from an older checkpoint (see weir checkpoint list), use --from-checkpoint.
 Output that was published after that checkpoint is published again, so
 --allow-duplicates is required, and the job must have stopped completely. A pipeline
-that was restored from a backup requires the flag if it would append rows again.
+requires the flag too if it would repeat output after the restore of a backup or a
+data directory, or after a controller recovery.
 
 If Weir cannot determine whether the output of the latest checkpoint was published,
 for example because the topic was purged or recreated, that output is in doubt and the
@@ -151,7 +152,7 @@ failover, the job fails with data_lost. To continue without that output, use
 		}),
 	}
 	cmd.Flags().Uint64Var(&from, "from-checkpoint", 0, "ID of the checkpoint to resume from (default: the latest)")
-	cmd.Flags().BoolVar(&allow, "allow-duplicates", false, "allow output published after that checkpoint or the backup to be duplicated")
+	cmd.Flags().BoolVar(&allow, "allow-duplicates", false, "allow output that was published after the restored state to be duplicated")
 	cmd.Flags().BoolVar(&doubt.assume, "assume-published", false, "treat in-doubt output as published, at the risk of losing it")
 	cmd.Flags().BoolVar(&doubt.again, "publish-again", false, "republish in-doubt output, at the risk of duplicating it")
 	cmd.Flags().BoolVar(&accept, "accept-data-loss", false, "continue although a sink's destination has lost published output")
@@ -221,7 +222,7 @@ func (a *app) pipelineDelete() *cobra.Command {
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a pipeline with its state and checkpoints",
 		Long: "Delete a pipeline with its state and checkpoints. A running pipeline is stopped first.\n" +
 			"Its topics and savepoints are not deleted. In a terminal, the command asks for\nconfirmation unless you pass --yes.\n\n" +
-			"The command fails if the pipeline has pending rows, unfinished workflows or unread\nfunction messages, unless you pass --accept-data-loss.",
+			"The command fails if the pipeline has pending rows, unfinished workflows or undelivered\nfunction messages, or if another pipeline reads its incomplete output, unless you pass\n--accept-data-loss.",
 		Example:           "  weir pipeline delete flights\n  weir pipeline delete flights --yes",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(pipelineNames),

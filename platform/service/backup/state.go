@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/service/backup/archive"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -80,7 +81,7 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 		return err
 	}
 	from, note := catalog.Positions(d.Positions), d.NoState
-	if len(p.lost[key]) > 0 && p.r.request.GetPositions() == string(catalog.PositionsStart) {
+	if len(p.lost[key]) > 0 && p.r.request.GetPositions() == string(catalog.PositionsStart) && !readsCDC(graph) {
 		from, note = catalog.PositionsStart, "all its sources start at their first record"
 		delete(p.lost, key)
 	}
@@ -111,6 +112,16 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 		}
 	}
 	return nil
+}
+
+// readsCDC reports whether starting the sources again would skip deletes, which requires the consent of an apply.
+func readsCDC(g *jobgraph.Graph) bool {
+	for _, o := range g.Operators() {
+		if sourcebound.IsCDC(o) {
+			return true
+		}
+	}
+	return false
 }
 
 // repeatedOutput returns the destinations to which a restored pipeline would append rows for a second time.

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// CheckDeletion returns an error that names the unfinished work that deleting a pipeline would discard. accept tells the user
-// how to accept the loss.
+// CheckDeletion returns an error that names the unfinished work that deleting a pipeline would discard, or the readers
+// that would lose their incomplete mark. accept tells the user how to accept the loss.
 func (s *Service) CheckDeletion(ctx context.Context, p *catalog.Pipeline, accept string) error {
 	if p.Hidden() { // the pipeline that has the name continues the work
 		return nil
@@ -30,10 +30,17 @@ func (s *Service) CheckDeletion(ctx context.Context, p *catalog.Pipeline, accept
 		return problem.Hint(problem.Refuse(ErrRefused, "cannot delete pipeline %s, because it may have unfinished work: %v", p.Name, err),
 			"retry later, or skip this check with %s", accept)
 	}
+	if s.Options.MarkedReader == nil {
+		return nil
+	}
+	if reader := s.Options.MarkedReader(ctx, p); reader != "" {
+		return problem.Hint(problem.Refuse(ErrRefused, "cannot delete pipeline %s, because the results of its readers would then look complete: %s", p.Name, reader),
+			"repair or acknowledge the missing rows (see weir pipeline status %s), delete the readers first, or skip this check with %s", p.Name, accept)
+	}
 	return nil
 }
 
-// unfinishedWork describes the unread messages, workflows and pending rows of a pipeline. It stops at the first error.
+// unfinishedWork describes the undelivered messages, workflows and pending rows of a pipeline. It stops at the first error.
 func (s *Service) unfinishedWork(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph) (found []string, _ error) {
 	if len(FunctionTypes(g)) > 0 {
 		if unread, err := s.hasUnreadMessages(ctx, p); err != nil {
@@ -47,6 +54,13 @@ func (s *Service) unfinishedWork(ctx context.Context, p *catalog.Pipeline, g *jo
 			return found, err
 		} else if workflows != "" {
 			found = append(found, workflows)
+		}
+	}
+	if s.Options.QueuedMessages != nil {
+		if messages, err := s.Options.QueuedMessages(ctx, p, g); err != nil {
+			return found, err
+		} else if messages != "" {
+			found = append(found, messages)
 		}
 	}
 	for _, o := range g.Operators() {

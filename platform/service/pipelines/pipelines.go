@@ -98,6 +98,10 @@ type Options struct {
 	Workflows func(context.Context, *catalog.Pipeline) diagnose.Workflows
 	// UnfinishedWorkflows names the workflows of a pipeline that have not ended, or returns an empty string.
 	UnfinishedWorkflows func(context.Context, *catalog.Pipeline) (string, error)
+	// QueuedMessages describes the function messages that wait in a pipeline's state, or returns an empty string.
+	QueuedMessages func(context.Context, *catalog.Pipeline, *jobgraph.Graph) (string, error)
+	// MarkedReader describes another pipeline that is marked as incomplete because of this one, or returns an empty string.
+	MarkedReader func(context.Context, *catalog.Pipeline) string
 	// CountPending returns the number of pending rows that a pipeline has in the database of a sink.
 	CountPending func(ctx context.Context, p *catalog.Pipeline, sink *jobgraph.Operator) (int, error)
 	// Stuck says why a pipeline's checkpoint cannot be written; empty if it can.

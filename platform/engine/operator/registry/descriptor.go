@@ -60,6 +60,8 @@ type Descriptor struct {
 	Final func(config json.RawMessage, input int) bool
 	// StatefulFunctions marks the parts of the stateful functions stage, which form a cycle.
 	StatefulFunctions bool
+	// MessageQueue names the state in which function messages wait for their delivery, if there is one.
+	MessageQueue string
 	// Messages is the role of an operator that the planner adds to that stage for the function types in it.
 	Messages MessageRole
 	// UserState is set if user code declares the operator's states, so that they can change with that code.

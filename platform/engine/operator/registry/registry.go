@@ -369,18 +369,18 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: remote.Kind, Description: "Calls remote functions",
-		New: newRemote, StatefulFunctions: true,
+		New: newRemote, StatefulFunctions: true, MessageQueue: remote.MailState,
 		Config: reflect.TypeFor[remote.Config](), External: RemoteFunctions, Span: trace.Internal, AddressKey: []string{"type", "id"},
 	},
 	{
 		Kind: fetch.Kind, Description: "Sends the HTTP requests of stateful functions",
-		New: func(d Deps) operator.Operator { return fetch.New(d.Functions.Endpoints) }, StatefulFunctions: true,
+		New: func(d Deps) operator.Operator { return fetch.New(d.Functions.Endpoints) }, StatefulFunctions: true, MessageQueue: fetch.RequestsState,
 		Config: reflect.TypeFor[fetch.Config](), External: Callbacks, AddressKey: []string{"caller_type", "caller_id"},
 	},
 	{
 		Kind: parked.Kind, Description: "Buffers messages for function types that the pipeline does not define",
 		Messages: ParksMessages,
-		New:      plain(parked.New), StatefulFunctions: true,
+		New:      plain(parked.New), StatefulFunctions: true, MessageQueue: parked.MailState,
 		Config: reflect.TypeFor[parked.Config](), AddressKey: []string{"type", "id"},
 	},
 	{

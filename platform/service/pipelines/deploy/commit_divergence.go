@@ -19,7 +19,8 @@ func (s *Service) diverges(ctx context.Context, d *decision) bool {
 		return true
 	}
 	return d.continuesState() && slices.ContainsFunc(d.outcomes, func(o outcome) bool {
-		return o.Kind == sink.Kind && o.stale && !o.incomplete // see leavesIncomplete
+		skipsChanges := o.previous != nil && slices.Contains(d.droppedDifferences, o.previous.ID) || o.maintained && len(d.skippedDeleteWarnings(o)) > 0
+		return o.Kind == sink.Kind && (o.stale || skipsChanges) && !o.incomplete // see leavesIncomplete
 	})
 }
 

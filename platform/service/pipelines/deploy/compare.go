@@ -82,7 +82,7 @@ func compareWith(p *plan, failed failures) (_ *comparison, err error) {
 		_, stored, _ := final.Operator(o.ID)
 		stored.Incomplete = o.incomplete
 	}
-	if len(p.incomplete) > 0 && p.Graph.SQL {
+	if len(p.incomplete) > 0 {
 		for _, r := range resultsOf(p.Graph) {
 			_, stored, _ := final.Operator(r.ID)
 			stored.Incomplete = slices.Contains(p.incomplete, r.name)
@@ -92,11 +92,12 @@ func compareWith(p *plan, failed failures) (_ *comparison, err error) {
 	return c, about("plan pipeline "+p.name(), err)
 }
 
-// leavesIncomplete reports whether a result may differ from its query after the plan is applied. Only SQL records that.
+// leavesIncomplete reports whether a result may differ from its query after the plan is applied. A pipeline file keeps
+// the mark of a backfill, but its edits set none.
 func (p *plan) leavesIncomplete(o outcome) bool {
-	inherited := o.previous != nil && (o.previous.Incomplete || slices.Contains(p.droppedDifferences, o.previous.ID))
+	inherited, dropped := o.previous != nil && o.previous.Incomplete, o.previous != nil && slices.Contains(p.droppedDifferences, o.previous.ID)
 	accepted := p.acceptsLoss && p.continuesState() && o.maintained && (o.stale || o.startsEmpty && o.fate != added)
-	return p.Graph.SQL && (inherited || accepted || p.resetsPositions())
+	return inherited || p.Graph.SQL && (dropped || accepted || p.resetsPositions())
 }
 
 // sameFile reports whether the pipeline already runs the same file and modules.

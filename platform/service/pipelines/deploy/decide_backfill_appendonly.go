@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -76,6 +77,14 @@ func (b *rebuild) prepareAppendOnly() error {
 		}
 	}
 	return nil
+}
+
+// keepMark keeps an append-only sink marked as incomplete, because a backfill starts new counts but appends no past rows.
+func (s *Service) keepMark(ctx context.Context, b *rebuild, o outcome) {
+	continues := o.previous != nil && o.previous.destination == o.destination && b.Topics[o.ID] == ""
+	if continues && o.appendOnly() && s.completeness.LacksInput(ctx, b.old, o.previous.ID) {
+		b.incomplete = append(b.incomplete, o.name)
+	}
 }
 
 // startsOver reports whether an append-only sink has to receive the existing rows of a source. That is the case for a new

@@ -157,6 +157,7 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 			if err := s.prepareSink(ctx, b, o); err != nil {
 				return err
 			}
+			s.keepMark(ctx, b, o)
 		}
 		if err := s.checkPendingWork(ctx, b, o); err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -54,13 +55,13 @@ func (s *Service) checkSubscriptions(ctx context.Context, p *plan) (warnings, er
 	if p.oldGraph != nil {
 		before = subscribersOf(p.oldGraph)
 	}
-	return claimSubscriptions(own, before, readers)
+	return claimSubscriptions(own, before, readers, p.acceptsLoss || p.File.Inexact)
 }
 
-// claimSubscriptions rejects a second reader of an exclusive subscription, and a new second reader of any subscription within one
-// pipeline. It warns about other shared subscriptions, because pipelines can divide a queue on purpose. Readers maps the names of
-// subscriptions to their current readers.
-func claimSubscriptions(own, before []subscriber, readers map[string]string) (found warnings, err error) {
+// claimSubscriptions rejects a second reader of an exclusive subscription, and a new second reader of any other. Pipelines
+// can divide a queue on purpose, so accepted allows that with a warning. Readers maps the names of subscriptions to their current
+// readers.
+func claimSubscriptions(own, before []subscriber, readers map[string]string, accepted bool) (found warnings, err error) {
 	for i, r := range own {
 		twin := slices.IndexFunc(own[:i], func(earlier subscriber) bool { return earlier.Name == r.Name })
 		switch other := readers[r.Name]; {
@@ -72,6 +73,9 @@ func claimSubscriptions(own, before []subscriber, readers map[string]string) (fo
 		case twin >= 0 && (!slices.Contains(before, r) || !slices.Contains(before, own[twin])):
 			return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "sources %s and %s both read %s, so each would receive only some of the messages", own[twin].source, r.source, r.Name),
 				"read one source in both queries, or use a separate queue or subscription for each; a table with an OPTIONS hint is a separate source")
+		case !accepted && !slices.ContainsFunc(before, func(old subscriber) bool { return old.Name == r.Name }):
+			return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "source %s and %s both read %s, so each would receive only some of the messages", r.source, other, r.Name),
+				"use a separate queue or subscription for each, or stop %s; to divide the messages between them, add --allow-dropped-state, or set '%s' to 'true'", other, pipelinespec.InexactOption)
 		default:
 			found.add("if both require all messages, use a separate queue or subscription for each",
 				"source %s and %s both read %s, so each receives only some of the messages", r.source, other, r.Name)

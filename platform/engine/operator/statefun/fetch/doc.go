@@ -52,10 +52,13 @@ const (
 	stateNext                     // the next number (8 bytes)
 )
 
+// RequestsState is the name of the state that contains the requests that have no response yet.
+const RequestsState = "requests"
+
 // States describes them for the job graph.
 func States() []jobgraph.State {
 	return []jobgraph.State{
-		{Name: "requests", Kind: "map", Form: "hosted", Codec: "bytes", Version: 1},
+		{Name: RequestsState, Kind: "map", Form: "hosted", Codec: "bytes", Version: 1},
 		{Name: "next", Kind: "value", Form: "framed", Codec: "bytes", Version: 1},
 	}
 }

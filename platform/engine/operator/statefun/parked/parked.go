@@ -31,10 +31,13 @@ const (
 // ErrDamaged says that a message that waits cannot be read.
 var ErrDamaged = errors.New("a queued message is corrupt")
 
+// MailState is the name of the state that contains the waiting messages.
+const MailState = "mail"
+
 // States describes them for the job graph.
 func States() []jobgraph.State {
 	return []jobgraph.State{
-		{Name: "mail", Kind: "map", Form: "hosted", Codec: "bytes", Version: 1},
+		{Name: MailState, Kind: "map", Form: "hosted", Codec: "bytes", Version: 1},
 		{Name: "next", Kind: "value", Form: "framed", Codec: "bytes", Version: 1},
 	}
 }
