@@ -167,6 +167,12 @@ def test_a_pipeline_writes_windows(con: Any, server: Server) -> None:
     assert got == [{"window_start": datetime(2026, 1, 5, 9), "n": 2}]
 
 
+def test_all_references_to_a_table_see_the_same_random_values(con: Any) -> None:
+    t = ibis.memtable({"a": [1, 2, 3]}).mutate(u=ibis.uuid().cast("string"))
+    for table in (t, t.view()):
+        assert con.execute(table.union(table, distinct=True).count()) == 3
+
+
 def test_the_example(server: Server, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setenv("WEIR_SERVER", server.address)
     runpy.run_path(str(Path(__file__).parents[3] / "examples/22-table-api/revenue.py"))

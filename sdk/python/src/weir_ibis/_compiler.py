@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import re
 from datetime import UTC
 from typing import Any
@@ -13,6 +14,7 @@ import sqlglot.expressions as sge
 from ibis.backends.sql.compilers.flink import FlinkCompiler
 from ibis.backends.sql.datatypes import FlinkType
 from ibis.common.exceptions import UnsupportedOperationError
+from ibis.common.patterns import InstanceOf, replace
 
 # Flink's compiler computes buckets within the next larger unit, so their width must divide that unit.
 _UNITS_PER_PARENT = {"s": 60, "m": 60, "h": 24, "D": 1}
@@ -49,6 +51,22 @@ def _time_pattern(format_str: sge.Expression) -> sge.Expression:
     return sge.convert(re.sub(r"%-?.?|[A-Za-z][^%]*", convert, format_str.name))
 
 
+_query_numbers = itertools.count()
+
+
+def _share_random_rows(_: ops.SelfReference | ops.WindowAggregate, **__: Any) -> ops.Relation:
+    """Moves a table with random values into a WITH query, whose references all see the same rows.
+
+    Ibis does so for other tables with several references, but repeats the text of these two.
+    """
+    if not _.find((ops.RandomScalar, ops.RandomUUID)):
+        return _
+    name = f"weir_shared_{next(_query_numbers)}"
+    if isinstance(_, ops.SelfReference):
+        return _.copy(parent=ops.AliasedRelation(parent=_.parent, name=name))
+    return ops.AliasedRelation(parent=_, name=name)
+
+
 class WeirType(FlinkType):
     @classmethod
     def _from_ibis_Time(cls, dtype: dt.Time) -> sge.DataType:
@@ -66,6 +84,7 @@ class WeirType(FlinkType):
 
 class WeirCompiler(FlinkCompiler):
     type_mapper = WeirType
+    post_rewrites = (*FlinkCompiler.post_rewrites, replace(InstanceOf((ops.SelfReference, ops.WindowAggregate)))(_share_random_rows))
     # Ibis derives methods from these tables for each subclass, which would replace the methods below.
     SIMPLE_OPS = {ops.Translate: "translate"}
     UNSUPPORTED_OPS = ()
