@@ -3,8 +3,8 @@ package operator
 import "github.com/weirstream/weir/platform/record/batch"
 
 // OverdueReason is the reason in the dead letter of an overdue row.
-const OverdueReason = "the row arrived after its partition or source had been considered idle, and its results were already final; " +
-	"backfill the pipeline to include it, or set the idle timeout to 0 to wait for such rows"
+const OverdueReason = "the row arrived after its partition or source had been considered idle, or its partition is new, and its results were already final; " +
+	"backfill the pipeline to include it, or set the idle timeout to 0 to wait for idle partitions"
 
 // NoteOverdue records the event time of an overdue row. Such a row is in order in its split, but the watermark may have passed it
 // while the split was idle. It does nothing if t is nil.

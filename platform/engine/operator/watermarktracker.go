@@ -42,6 +42,8 @@ type WatermarkTracker struct {
 	Sources map[string]*SourceTracker
 	// TimeOperators reports whether the region has operators whose output depends on the watermark.
 	TimeOperators bool
+	// ChainedTimeOperators reports whether such an operator receives the output of another one.
+	ChainedTimeOperators bool
 	// ParallelPaths reports whether the output of a source task can reach such an operator by several paths.
 	ParallelPaths bool
 	// Peers is the number of other workers that run tasks of the region.

@@ -95,11 +95,14 @@ func (g *growth) close() error {
 	return errors.Join(errs...)
 }
 
-// grow adds new splits at the current watermark, so their older records are late.
+// grow adds new splits. The watermark has advanced without them, so their older records are overdue.
 func (o *Operator) grow() {
 	for _, s := range o.growth.take() {
 		i := o.merger.Add()
-		s.Watermark, s.lastRecord = max(o.merger.Current().Time, o.passed.Time), o.ctx.Clock()
+		s.Watermark, s.lastRecord = element.MinTime, o.ctx.Clock()
+		if s.assume(max(o.merger.Current().Time, o.passed.Time)); o.ctx.Watermarks != nil {
+			s.assume(o.ctx.Watermarks.Highest())
+		}
 		o.startPairing(s)
 		o.splits = append(o.splits, s)
 		o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: s.status()})

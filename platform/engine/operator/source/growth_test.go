@@ -82,6 +82,22 @@ func TestANewSplitStartsAtTheCurrentWatermark(t *testing.T) {
 	r.until("the end", r.op.Done)
 }
 
+func TestTheEarlierRowsOfANewSplitAreOverdue(t *testing.T) {
+	g := &growing{script: newScript(1), lists: make(chan int)}
+	r := &rig{t: t, source: g.script}
+	r.open(g, `{"event_time":"at"}`, nil)
+	r.ctx.Watermarks = &operator.WatermarkTracker{}
+	g.put(0, rows(100, 1))
+	r.until("the first row", func() bool { return len(r.rows) == 1 && r.last().Time == 99 })
+	g.lists <- 2
+	r.until("the second split", func() bool { return len(r.op.splits) == 2 })
+	g.put(1, rows(50, 2))
+	r.until("the second row", func() bool { return len(r.rows) == 2 })
+	if latest, ok := r.ctx.Watermarks.Overdue(); !ok || latest != 50 || r.last().Time != 99 {
+		t.Errorf("rows are overdue up to %d at the watermark %d, want 50 and 99", latest, r.last().Time)
+	}
+}
+
 func TestATaskWithoutSplitsIsIdleUntilItGetsOne(t *testing.T) {
 	g := &growing{script: newScript(0), lists: make(chan int), told: make(chan string, 4)}
 	r := &rig{t: t, source: g.script}

@@ -70,6 +70,11 @@ func newIdleness(o *Operator, restored map[string]progress) *idleness {
 		source.Advance(p.Watermark, p.Stored, now)
 		silence, idleAt = min(silence, p.SilenceMs*1000), max(idleAt, p.IdleAt)
 	}
+	for _, s := range o.splits {
+		if _, known := restored[s.id]; !known { // it has appeared since the checkpoint
+			s.assume(source.Highest())
+		}
+	}
 	o.tracker = source // also with an explicit timeout: other sources compare their progress with it
 	if o.config.IdleMs != 0 {
 		return nil
@@ -104,6 +109,9 @@ func (p *idleness) observe(o *Operator, now int64) {
 		p.holdUntil = now + adoptAfter
 		for _, s := range o.splits {
 			s.assume(p.region.Highest())
+		}
+		if p.region.ChainedTimeOperators { // the watermark can have passed the results of rows that were buffered
+			p.region.NoteOverdue(p.region.Highest())
 		}
 	}
 	p.records, p.silence, p.resumed, p.idle = records, 0, false, false

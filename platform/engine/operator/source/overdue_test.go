@@ -47,3 +47,36 @@ func TestRowsThatAreOutOfOrderInTheirPartitionAreNotOverdue(t *testing.T) {
 		t.Errorf("%d rows are late and %d overdue, want 2 and 0", s.late, s.overdue)
 	}
 }
+
+func TestTheEarlierRowsOfAPartitionThatIsAddedDuringARestartAreOverdue(t *testing.T) {
+	s := newSimulation(t, 1, 1, 1)
+	s.start(1, 1)
+	s.publish(0, 0, 100*second)
+	s.run(2 * second)
+	s.stop()
+	s.logs[0], s.read[0] = append(s.logs[0], nil), append(s.read[0], 0)
+	s.publish(0, 1, 50*second)
+	s.start(1, 1)
+	if s.run(2 * second); s.late != 1 || s.overdue != 1 {
+		t.Errorf("%d rows are late and %d overdue, want 1 and 1", s.late, s.overdue)
+	}
+}
+
+func TestTheResultsOfRowsThatWereBufferedWhileTheirSourceWasIdleAreOverdue(t *testing.T) {
+	for _, chained := range []bool{false, true} {
+		s := newSimulation(t, 1, 2, 1)
+		s.start(1, 1)
+		s.trackers[0].ChainedTimeOperators = chained
+		s.publish(0, 0, 100*second)
+		for i := range int64(40) {
+			s.publish(1, 0, (100+i)*second)
+			s.run(2 * second)
+		}
+		passed := s.watermark
+		s.publish(0, 0, 200*second)
+		s.run(2 * second)
+		if latest, ok := s.trackers[0].Overdue(); passed < 130*second || (ok && latest >= passed) != chained {
+			t.Errorf("chained %t: the watermark has passed %d, and rows are overdue up to %d", chained, passed, latest)
+		}
+	}
+}

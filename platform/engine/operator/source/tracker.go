@@ -14,6 +14,8 @@ type TimeUse struct {
 	Native bool
 	// Functions is set if the region has user functions, which may set event-time timers.
 	Functions bool
+	// Chained is set if one of these operators receives the output of another one.
+	Chained bool
 	// ParallelPaths is set if the output of a source task can reach one of these operators by several paths.
 	ParallelPaths bool
 }
@@ -40,7 +42,7 @@ func NewTracker(g *jobgraph.Graph, region jobgraph.Region, peers int, use TimeUs
 	}
 	t := &operator.WatermarkTracker{
 		Sources: map[string]*operator.SourceTracker{}, Peers: peers,
-		TimeOperators: use.Native || use.Functions && (column || sql), ParallelPaths: use.ParallelPaths,
+		TimeOperators: use.Native || use.Functions && (column || sql), ChainedTimeOperators: use.Chained, ParallelPaths: use.ParallelPaths,
 	}
 	for id, c := range configs {
 		if c.EventTime != "" || c.Declared.fromRows() || use.Native && !sql {
