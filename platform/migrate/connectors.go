@@ -76,7 +76,8 @@ func (r *rebuilder) source(n *physical.Node, columns string) (string, error) {
 	s := pipelinespec.Source{
 		Name: text(r.unique(name)), Connector: c.kind, Topic: c.topic, File: c.file, Key: c.key, Options: c.options, Columns: text(columns), Line: n.Stored.Line,
 		VersionKey: stored.VersionKey, Projections: stored.Projections, Ranges: stored.Ranges, Precisions: stored.Precisions,
-		Alone: path.Ext(c.file.Value) != "" && !strings.ContainsAny(c.file.Value, "*?[") || strings.HasSuffix(stored.Connector, mirror.Suffix),
+		Identifying: stored.Identifying,
+		Alone:       path.Ext(c.file.Value) != "" && !strings.ContainsAny(c.file.Value, "*?[") || strings.HasSuffix(stored.Connector, mirror.Suffix),
 		EventTime: pipelinespec.EventTime{
 			Column: text(stored.EventTime), Lateness: milliseconds(stored.LatenessMs), Idle: milliseconds(stored.IdleMs),
 			MaxDrift: milliseconds(stored.MaxDriftMs), MaxAhead: cmp.Or(milliseconds(stored.MaxAheadMs), pipelinespec.NoLimit),

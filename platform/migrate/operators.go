@@ -159,7 +159,7 @@ func (r *rebuilder) view(o *pipelinespec.Operator, c view.Config) view.Config {
 	for _, x := range c.Indexes {
 		index := pipelinespec.Index{Name: text(x.Name), View: c.Name}
 		for _, column := range x.Columns {
-			index.Columns = append(index.Columns, pipelinespec.IndexColumn{Name: text(column.Name), Descending: column.Descending})
+			index.Columns = append(index.Columns, pipelinespec.IndexColumn{Name: text(column.Name), Descending: column.Descending, Collation: column.Collation})
 		}
 		r.Indexes = append(r.Indexes, index)
 	}

@@ -1,16 +1,25 @@
 package server
 
 import (
+	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
+	"connectrpc.com/connect"
+
+	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // collationQueries return only numbers, because a database can show any spelling of a group. Table @k has the key s.
@@ -94,12 +103,37 @@ func (e *editing) compareCollations(db databasetest.Server, options, columns, ke
 			t.Errorf("%s\n got %v\nwant %v", sql, got, databasetest.Sorted(expected(sql)))
 		}
 	}
+	script += `CREATE MATERIALIZED VIEW copy_t AS SELECT * FROM @t; CREATE MATERIALIZED VIEW copy_k AS SELECT * FROM @k; CREATE INDEX by_s ON copy_t (s);
+		CREATE MATERIALIZED VIEW spellings AS SELECT s, COUNT(*) AS n FROM @t GROUP BY s;`
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: inWeir(script)}, nil)
 	e.untilReadable("SELECT * FROM v0")
-	for range 3 {
+	inViews := strings.NewReplacer("@t", "copy_t", "@k", "copy_k", "#", "s").Replace
+	reader := "SET 'pipeline.name' = 'reader';"
+	for i, sql := range collationQueries {
+		reader += fmt.Sprintf("CREATE MATERIALIZED VIEW r%d AS %s;\n", i, inViews(sql))
+	}
+	if _, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: reader})); err != nil {
+		t.Fatal(err)
+	}
+	e.untilReadable("SELECT * FROM r0")
+	for round := range 3 {
 		change()
 		for i, sql := range collationQueries {
-			e.until(fmt.Sprint("SELECT * FROM v", i), expected(strings.ReplaceAll(sql, "#", "s")))
+			want := expected(strings.ReplaceAll(sql, "#", "s"))
+			e.until(fmt.Sprint("SELECT * FROM v", i), want)
+			if e.until(fmt.Sprint("SELECT * FROM r", i), want); round == 0 {
+				e.until(inViews(sql), want)
+			}
+		}
+		for _, value := range []string{"'a'", "'B '", "'E'", "'ss'"} { // these are answered by key or from the index
+			e.until("SELECT id FROM copy_k WHERE s = "+value, expected("SELECT id FROM @k WHERE s = "+value))
+			e.until("SELECT n FROM spellings WHERE s = "+value, expected("SELECT COUNT(*) FROM @t WHERE s = "+value+" GROUP BY s"))
+			for _, sql := range []string{"SELECT id FROM @t WHERE s = " + value, "SELECT id + 1 FROM @t WHERE s IN ('b', " + value + ")", "SELECT id FROM @t WHERE s > " + value + " ORDER BY s, id LIMIT 3"} {
+				e.until(inViews(sql), expected(sql))
+				if _, notes := asked(e.ctx, t, e.url, inViews(sql)); !strings.Contains(notes, "index by_s") {
+					t.Errorf("%s does not use the index: %s", sql, notes)
+				}
+			}
 		}
 		eventually(t, "the sink has one row per group", func() bool {
 			return slices.Equal(expected("SELECT id FROM "+counts+" ORDER BY s"), expected("SELECT COUNT(*) FROM @t WHERE s IS NOT NULL GROUP BY s ORDER BY s"))
@@ -128,4 +162,21 @@ func TestDeclaredColumnsSwitchToTheirCollationAtABackfill(t *testing.T) {
 	}
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: script + "-- edited", Backfill: true}, nil)
 	e.until("SELECT * FROM v", []string{"[4]"})
+}
+
+func TestAReadTokenGetsTheCollationsOfPersistentTablesOnly(t *testing.T) {
+	const script = "SELECT * FROM t; CREATE TABLE t (s STRING) WITH ('connector' = 'postgres', 'url' = 'postgres://u@db/shop', 'table' = 't')"
+	s := &pipelines.Service{}
+	s.Options.Describe = func(ctx context.Context, _, _ string, _ json.RawMessage) (connector.Description, error) {
+		if auth.From(ctx).Role != catalog.RoleDeploy {
+			return connector.Description{}, auth.ErrDenied
+		}
+		return connector.Description{Columns: schema.MustParse("s:utf8"), NativeTypes: map[string]string{"s": "citext"}}, nil
+	}
+	for how, want := range map[pipelines.Inference]string{{Persistent: true}: "citext')", {}: "unknown')", {Draft: true}: "STRING)"} {
+		got, err := s.Infer(auth.With(t.Context(), auth.Principal{Role: catalog.RoleRead}), "default", []byte(script), how)
+		if err != nil || !strings.Contains(string(got), want) {
+			t.Errorf("%+v: got %s, %v; want %s", how, got, err, want)
+		}
+	}
 }

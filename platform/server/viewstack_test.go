@@ -79,6 +79,27 @@ func TestAStackOfViewsSleepsAndWakesFromTheBottom(t *testing.T) {
 	a.await("SELECT * FROM top", "[[2,14]]")
 }
 
+func TestAPipelineFileReadsWholeCheckpointsOfAViewAndSleeps(t *testing.T) {
+	t.Parallel()
+	a := startApplication(t)
+	_, err := a.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "copy", Partitions: 1})
+	a.check(err)
+	a.apply("base", stackBase, false)
+	const file = `pipeline: reader
+sleep: {after: 1s}
+sources: {totals: {connector: view, options: {view: totals, key: k}, columns: "k:utf8?,total:int64?"}}
+sinks: {copy: {topic: copy, input: totals, key: k, format: json}}
+`
+	const copied = "CREATE TABLE copy (k STRING, total BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'copy', 'format' = 'json'); SELECT * FROM copy"
+	_, err = a.pipelineClient().ApplyPipeline(a.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: file}))
+	a.check(err)
+	a.publish(`{"k":"a","id":1}`)
+	a.await(copied, `[["a",1]]`)
+	a.awaitJob("reader", catalog.JobDormant) // only a reader of whole checkpoints can sleep
+	a.publish(`{"k":"a","id":2}`)
+	a.await(copied, `[["a",3]]`)
+}
+
 func TestAStoppedPipelineMakesOnlyItsDescendantsStale(t *testing.T) {
 	t.Parallel()
 	a := startApplication(t)

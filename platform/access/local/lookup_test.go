@@ -1,6 +1,7 @@
 package local
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -59,5 +60,25 @@ func TestLookupKeyThatMatchesSeveralValuesIsRejected(t *testing.T) {
 	_, err := lookUpNames(t, "DOUBLE", "k.customer = c.big", "1")
 	if err == nil || !strings.Contains(err.Error(), "requires an equality condition on a column") {
 		t.Errorf("got %v, want an error about the key", err)
+	}
+}
+
+func TestALookupTruncatesTimesToTheirPrecision(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "shop.db")
+	db, err := sqlite3.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(db.Exec("CREATE TABLE c (id INTEGER PRIMARY KEY, ts TEXT); INSERT INTO c VALUES (1, '2026-01-01 00:00:00.123999')"), db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	script := fmt.Sprintf(`CREATE TABLE k (id INT, at AS PROCTIME()) WITH ('connector' = 'topic', 'topic' = 'k', 'format' = 'json');
+CREATE TABLE c (id INT, ts TIMESTAMP(3)) WITH ('connector' = 'sqlite', 'path' = '%s', 'table' = 'c');
+CREATE TABLE o (same BOOLEAN) WITH ('connector' = 'topic', 'topic' = 'o', 'format' = 'json');
+INSERT INTO o SELECT c.ts = TIMESTAMP '2026-01-01 00:00:00.123' FROM k JOIN c FOR SYSTEM_TIME AS OF k.at ON k.id = c.id;`, path)
+	var rows []string
+	err = Test(t.Context(), TestOptions{Pipeline: pipeline(t, script), Steps: []Step{step(`{"id":1}`)}, Emit: func(r Row) { rows = append(rows, string(r.Line)) }})
+	if err != nil || !slices.Equal(rows, []string{`{"same":true}`}) {
+		t.Errorf("got %q, %v", rows, err)
 	}
 }

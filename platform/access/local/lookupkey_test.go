@@ -144,6 +144,9 @@ func TestLookupJoinMatchesRegularJoinOrIsRejected(t *testing.T) {
 			if _, err := joinPrices(t, "", options, "INNER", cases[1].on); err == nil || !strings.Contains(err.Error(), "requires a primary key") {
 				t.Errorf("without a key: got %v, want a rejection", err)
 			}
+			if _, err := joinPrices(t, "", options, "INNER", "s.shop = x.shop"); err == nil || !strings.Contains(err.Error(), "would assume that its key is shop") {
+				t.Errorf("without a key, on one column: got %v, want a rejection", err)
+			}
 			if got, err := joinPrices(t, "", options+", 'key' = 'shop;item'", "INNER", cases[1].on); err != nil || !slices.Equal(got, modelJoin(false, key)) {
 				t.Errorf("with the key option: got %q, %v", got, err)
 			}

@@ -74,7 +74,7 @@ func open(ctx context.Context, path string, paths map[string]string, mayStream b
 		return connectors.Describe(ctx, connectors.Environment{}, jetstream.DefaultNamespace, kind, options)
 	}
 	if mayStream { // otherwise supplied rows replace the databases
-		text = frontend.Collated(text, nil, describe)
+		text = frontend.CollatedSources(text, describe)
 	}
 	text, problems := frontend.Inferred(text, describe)
 	if len(problems) > 0 {

@@ -39,6 +39,14 @@ func Collated(text, previous []byte, describe sqlfile.Describer) []byte {
 	return []byte(sqlfile.WithCollations(string(text), string(previous), describe))
 }
 
+// CollatedSources is Collated for a local run, which writes to no database.
+func CollatedSources(text []byte, describe sqlfile.Describer) []byte {
+	if !IsSQL(text) {
+		return text
+	}
+	return []byte(sqlfile.WithSourceCollations(string(text), describe))
+}
+
 // MayCollate reports whether Collated would contact a database.
 func MayCollate(text []byte) (asks bool) {
 	Collated(text, nil, func(string, json.RawMessage) (connector.Description, error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
 // Tables returns the statement that creates a persistent table or view, or an empty string.
@@ -55,7 +56,7 @@ func WithDefinitions(text []byte, tables Tables, objects Objects, extra ...synta
 	if createsDatabase(statements) {
 		found = slices.Insert(found, 0, "USE "+syntax.DefaultDatabase)
 	}
-	return fmt.Appendf(bytes.Clone(text), "\n;\n%s\n%s;\n", copied, strings.Join(found, ";\n"))
+	return fmt.Appendf(bytes.Clone(text), "\n;\n%s\n%s;\n", sqlfile.PersistentHeading, strings.Join(found, ";\n"))
 }
 
 // UndeclaredTables returns the names of the tables and views that a SQL script uses but does not create.
@@ -71,9 +72,6 @@ func UndeclaredTables(text []byte) (names []string) {
 		return slices.ContainsFunc(statements, func(s syntax.Statement) bool { return made(s) == name })
 	})
 }
-
-// copied introduces the appended definitions.
-const copied = "-- Definitions of the persistent tables and views that this script uses:"
 
 // made returns the name of the object that a statement creates.
 func made(s syntax.Statement) string {

@@ -62,17 +62,18 @@ func parse(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	r := &reader{}
 	f := &pipelinespec.Pipeline{}
 	r.fields(doc.Content[0], "a pipeline", table{
-		"pipeline":     func(n *yaml.Node) { f.Name = r.name(n, "pipeline name") },
-		"namespace":    func(n *yaml.Node) { f.Namespace = r.name(n, "namespace") },
-		"module":       func(n *yaml.Node) { f.Module = r.text(n) },
-		"parallelism":  func(n *yaml.Node) { r.parallelism(n, f) },
-		"errors":       func(n *yaml.Node) { f.Errors = r.policy(n) },
-		"sink_changes": func(n *yaml.Node) { f.AllChanges = r.choice(n, "net", "all").Value == "all" },
-		"dead_letters": func(n *yaml.Node) { f.DeadLetters = r.text(n) },
-		"checkpoint":   func(n *yaml.Node) { r.checkpoint(n, &f.Checkpoint) },
-		"state":        func(n *yaml.Node) { r.state(n, &f.State) },
-		"sleep":        func(n *yaml.Node) { f.SleepAfter = r.sleep(n) },
-		"max_restarts": func(n *yaml.Node) { f.MaxRestarts = r.count(n, 0, 1<<20) },
+		"pipeline":          func(n *yaml.Node) { f.Name = r.name(n, "pipeline name") },
+		"namespace":         func(n *yaml.Node) { f.Namespace = r.name(n, "namespace") },
+		"module":            func(n *yaml.Node) { f.Module = r.text(n) },
+		"parallelism":       func(n *yaml.Node) { r.parallelism(n, f) },
+		"errors":            func(n *yaml.Node) { f.Errors = r.policy(n) },
+		"sink_changes":      func(n *yaml.Node) { f.AllChanges = r.choice(n, "net", "all").Value == "all" },
+		"check_retractions": func(n *yaml.Node) { f.TrustsRetractions = !r.flag(n) },
+		"dead_letters":      func(n *yaml.Node) { f.DeadLetters = r.text(n) },
+		"checkpoint":        func(n *yaml.Node) { r.checkpoint(n, &f.Checkpoint) },
+		"state":             func(n *yaml.Node) { r.state(n, &f.State) },
+		"sleep":             func(n *yaml.Node) { f.SleepAfter = r.sleep(n) },
+		"max_restarts":      func(n *yaml.Node) { f.MaxRestarts = r.count(n, 0, 1<<20) },
 		"sources": func(n *yaml.Node) {
 			r.each(n, "sources", func(name pipelinespec.Text, n *yaml.Node) { f.Sources = append(f.Sources, r.source(name, n)) })
 		},

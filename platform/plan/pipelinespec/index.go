@@ -11,4 +11,6 @@ type Index struct {
 type IndexColumn struct {
 	Name       Text `json:"Name"`
 	Descending bool `json:"Descending,omitempty"`
+	// Collation is as in view.IndexColumn.
+	Collation string `json:"Collation,omitempty"`
 }

@@ -47,6 +47,8 @@ type Pipeline struct {
 	Functions   *Functions    `json:"Functions"` // nil if the pipeline has none
 	// AllChanges makes sinks receive intermediate rows too, instead of the net changes of each checkpoint.
 	AllChanges bool `json:"AllChanges,omitempty"`
+	// TrustsRetractions is set if a pipeline file disables the equivalent of CheckRetractionsOption.
+	TrustsRetractions bool `json:"TrustsRetractions,omitempty"`
 	// Endpoints are the HTTP APIs that functions can await.
 	Endpoints []Endpoint `json:"Endpoints,omitempty"`
 	// Warnings are those of the SQL script from which the file was compiled.
@@ -147,6 +149,8 @@ type Source struct {
 	VersionKey []string `json:"VersionKey,omitempty"`
 	// Projections are the proper subsets of the columns that queries read; see source.Config.
 	Projections [][]string `json:"Projections,omitempty"`
+	// Identifying is as in source.Config.
+	Identifying []string `json:"Identifying,omitempty"`
 	// Precisions is as in source.Config.
 	Precisions []timeprecision.Limit `json:"Precisions,omitempty"`
 	// Ranges are the values that the filters of an ad hoc query or a local run accept.

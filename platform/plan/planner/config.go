@@ -37,10 +37,11 @@ func eventTimeConfig(s *pipelinespec.Source) source.Config {
 func (p *placer) sourceConfig(n *node) source.Config {
 	s := n.source
 	c := eventTimeConfig(s)
+	c.Declared = p.guardEventTime(n, c.Declared)
 	c.LatenessMs, c.IdleMs = s.EventTime.Lateness.Milliseconds(), s.EventTime.Idle.Milliseconds()
 	c.MaxDriftMs, c.MaxAheadMs = s.EventTime.MaxDrift.Milliseconds(), p.maxAhead(s).Milliseconds()
 	c.DeadLetters, c.Ranges, c.VersionKey, c.SharedLog = n.letters, s.Ranges, s.VersionKey, p.logs[n]
-	c.AwaitUpdates, c.Precisions = len(s.VersionKey) > 0, s.Precisions
+	c.AwaitUpdates, c.Precisions, c.Identifying = len(s.VersionKey) > 0, s.Precisions, s.Identifying
 	if n.letters {
 		c.Projections = s.Projections
 	}

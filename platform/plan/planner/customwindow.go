@@ -109,7 +109,7 @@ func (l *logical) customWindow(n *node) {
 		}
 		w.modules = []string{n.module.Digest}
 	}
-	from, ok := l.port(o.Inputs[0].From)
+	from, ok := l.inputOf(n, o.Inputs[0].From)
 	if !ok {
 		return
 	}

@@ -43,8 +43,11 @@ func (l *logical) addIndex(n *node, x pipelinespec.Index) {
 	// The ID covers everything that the entries depend on. A stored column keeps its position while the view keeps its ID.
 	index, layout := view.Index{Name: x.Name.Value}, []any{n.id(), c.TTLMs}
 	for _, column := range x.Columns {
-		index.Columns = append(index.Columns, view.IndexColumn{Name: column.Name.Value, Descending: column.Descending})
+		index.Columns = append(index.Columns, view.IndexColumn{Name: column.Name.Value, Descending: column.Descending, Collation: column.Collation})
 		layout = append(layout, l.indexedColumn(n, &c, index.Name, column.Name), column.Descending)
+		if column.Collation != "" {
+			layout = append(layout, column.Collation)
+		}
 	}
 	index.Operator = "index." + index.Name + "_" + lineage.Fingerprint(layout...)[:idHashLength]
 	c.Indexes = append(c.Indexes, index)

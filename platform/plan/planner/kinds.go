@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -186,6 +187,21 @@ func aggregatesOf(list []writtenAggregate, in *schema.Schema, separator string) 
 		out = append(out, call)
 	}
 	return out, nil
+}
+
+// withFractionalVariances makes the variances of integers DOUBLE, unless a stored pipeline still truncates them.
+func (l *logical) withFractionalVariances(config any) any {
+	c, ok := config.(aggfunc.Aggregation)
+	if !ok || l.file.Defaults[pipelinespec.StrictOption] != "" {
+		return config
+	}
+	calls, _ := c.Aggregates()
+	for i := range calls {
+		if call := &calls[i]; aggfunc.IsVariance(call.Fn) && call.Type.Kind.Integer() {
+			call.Type.Kind = sqltype.Double
+		}
+	}
+	return c.WithAggregates(calls)
 }
 
 // parameters sets the separator of LISTAGG and the fraction of PERCENTILE.

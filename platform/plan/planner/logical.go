@@ -40,6 +40,7 @@ type node struct {
 	alone       bool // it runs in the one task that reads a source of one part
 	inputs      []port
 	table       *node // what others read in its place: see table and remember
+	checked     *node // of a source: its rows without unmatched retractions
 	window      *node // buffers the windows of a window function
 	letters     bool  // it may have dead letters, which are its last output
 	module      Module
@@ -397,7 +398,7 @@ func (l *logical) functionInputs(n *node, f *manifest.Function) {
 		if in.Broadcast && !f.Inputs[i].Broadcast {
 			l.problem(in.From.Pos, "declare the input with weir.Broadcast, or remove the broadcast setting", "input %s of function %s is not a broadcast input", f.Inputs[i].Name, f.Name)
 		}
-		from, ok := l.port(in.From)
+		from, ok := l.inputOf(n, in.From)
 		if !ok {
 			continue
 		}

@@ -44,7 +44,7 @@ func (l *logical) native(n *node) {
 			l.problem(in.From.Pos, "remove broadcast", "an operator of kind %s cannot have broadcast inputs; broadcast inputs are supported only for functions", o.Kind.Value)
 			return
 		}
-		from, ok := l.port(in.From)
+		from, ok := l.inputOf(n, in.From)
 		if !ok {
 			return
 		}
@@ -76,7 +76,7 @@ func (l *logical) native(n *node) {
 			return
 		}
 		if to != "" {
-			name, config, relational = to, made, true
+			name, config, relational = to, l.withFractionalVariances(made), true
 			kind, _ = registry.Lookup(to)
 		}
 	}

@@ -5,9 +5,17 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
+	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
+	"github.com/weirstream/weir/platform/engine/operator/match"
+	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/support/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/record/expr"
 )
 
 // guardOverflows adds the checks of strict mode to the operators that were compiled without it although the user has not
@@ -35,7 +43,52 @@ func (p *placer) guardOverflows(n *node) any {
 		calls, _ := c.Aggregates()
 		return c.WithAggregates(failingSums(calls))
 	}
+	if guard == calc.RejectOverflows {
+		return withGuardedConditions(n.Config)
+	}
 	return n.Config
+}
+
+// withGuardedConditions makes an overflow in a join condition or a pattern a row error.
+func withGuardedConditions(config any) any {
+	switch c := config.(type) {
+	case equijoin.Config:
+		c.Condition = expr.Guard(c.Condition)
+		return c
+	case equijoin.IntervalConfig:
+		c.Condition = expr.Guard(c.Condition)
+		return c
+	case hashjoin.Config:
+		c.Condition = expr.Guard(c.Condition)
+		return c
+	case temporal.Config:
+		c.Condition = expr.Guard(c.Condition)
+		return c
+	case lookupjoin.Config:
+		c.Condition = expr.Guard(c.Condition)
+		return c
+	case boundedtable.Config:
+		c.Condition = expr.Guard(c.Condition)
+		return c
+	case match.Config:
+		c.Defines, c.Measures = slices.Clone(c.Defines), slices.Clone(c.Measures)
+		for i := range c.Defines {
+			c.Defines[i] = expr.Guard(c.Defines[i])
+		}
+		for i := range c.Measures {
+			c.Measures[i].Value = expr.Guard(c.Measures[i].Value)
+		}
+		return c
+	}
+	return config
+}
+
+// guardEventTime is guardOverflows for the event time of an append-only source.
+func (p *placer) guardEventTime(n *node, d *source.Declared) *source.Declared {
+	if d == nil || p.file.Defaults[pipelinespec.StrictOption] == "" || n.Output(source.Rows).Changelog {
+		return d
+	}
+	return &source.Declared{Time: d.Time, Watermark: d.Watermark, Guarded: expr.Guard(d.Time).Guarded || expr.Guard(d.Watermark).Guarded}
 }
 
 func failingSums(calls []aggfunc.Call) []aggfunc.Call {

@@ -129,7 +129,6 @@ func (l *logical) logGroups(previous *jobgraph.Graph) (groups []*logGroup) {
 			keys[n] = n.id() + " " + keys[n]
 		}
 		switch old := predecessor(previous, kindSource, n.id(), lineage.Connector{Kind: kind, Options: options}); {
-		case kind == viewsource.Name && !l.file.SQL:
 		case old == nil, kind == viewsource.Name && source.SharedLogOf(old.Config) == "": // a snapshot replaces its position
 			added = append(added, n)
 		case source.SharedLogOf(old.Config) != "":

@@ -19,11 +19,16 @@ import (
 
 // beside inserts an operator between two parts of the file.
 func (l *logical) beside(id, kind string, config any, key []string, from port, pos pipelinespec.Pos, errors pipelinespec.Policy) port {
+	return l.besideWith(from.node.parallelism, id, kind, config, key, from, pos, errors)
+}
+
+// besideWith is like beside, with another parallelism than that of the input.
+func (l *logical) besideWith(parallelism int, id, kind string, config any, key []string, from port, pos pipelinespec.Pos, errors pipelinespec.Policy) port {
 	o := &pipelinespec.Operator{Name: text(id), Kind: text(kind), Relational: true, Errors: errors, Pos: pos}
 	for _, k := range key {
 		o.Key = append(o.Key, text(k))
 	}
-	n := &node{name: id, pos: pos, line: from.node.line, operator: o, parallelism: from.node.parallelism, letters: l.deadLetters(errors), inputs: []port{from}}
+	n := &node{name: id, pos: pos, line: from.node.line, operator: o, parallelism: parallelism, letters: l.deadLetters(errors), inputs: []port{from}}
 	n.Config = config
 	if width, ok := l.scale[id]; ok {
 		n.parallelism = width

@@ -33,11 +33,7 @@ func (l *logical) viewConfig(n *node) (config any, key []string) {
 
 // runningView returns the configuration and the key of a view in the previous revision, or zero values.
 func (l *logical) runningView(id string) (c view.Config, key []string) {
-	w, ok := l.world.(Revised)
-	if !ok || w.Before() == nil {
-		return c, nil
-	}
-	if _, was, found := w.Before().Operator(id); found && len(was.Key) == 1 {
+	if was := l.previous(id); was != nil && len(was.Key) == 1 {
 		if stored := physical.As[view.Config](was); stored != nil {
 			return *stored, was.Key[0]
 		}

@@ -84,13 +84,21 @@ func TestImplicitCastsKeepValues(t *testing.T) {
 func TestInexactExpressionsAreRejected(t *testing.T) {
 	const script = `CREATE TABLE t (a DECIMAL(38, 18), b DECIMAL(38, 2), s STRING) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json'); SELECT %s FROM t`
 	for query, want := range map[string]int{
-		"a = b": 0, "ARRAY_CONTAINS(ARRAY['US'], s)": 0, "COALESCE(a, b)": 1, "a FROM t EXCEPT SELECT b": 1,
+		"a = b": 0, "ARRAY_CONTAINS(ARRAY['US'], s)": 0, "COALESCE(a, b)": 0,
 		"REGEXP(s, '(')": 1, "REGEXP(s, '(?=a)')": 0, "JSON_EXISTS(s, '$[?(@.id == 9007199254740993)]')": 0,
 		"COALESCE(a, 0)": 0, "ARRAY_CONTAINS(ARRAY[s], 'US')": 0,
 	} {
 		if _, problems := sqlfile.Parse("test", fmt.Sprintf(script, query), nil); len(problems) != want {
 			t.Errorf("%s: got the problems %v, want %d", query, problems, want)
 		}
+	}
+}
+
+func TestTheCommonTypeOfWideDecimalsKeepsAllDecimalPlaces(t *testing.T) {
+	const tiny = `"0.000000000000000001"`
+	ddl := csvTable(t, "t", "a DECIMAL(38, 18), b DECIMAL(38, 2)", "a,b", "0.000000000000000001,0")
+	for _, query := range []string{"COALESCE(a, b) FROM t", "ARRAY[a, b][1] FROM t", "IF(b = 0, ARRAY[a], ARRAY[b])[1] FROM t", "a FROM t EXCEPT SELECT b FROM t"} {
+		t.Run(query, func(t *testing.T) { requireRows(t, ddl+"SELECT "+query, []string{tiny}) })
 	}
 }
 
@@ -117,6 +125,7 @@ func TestIntermediateSumsDoNotWrapAround(t *testing.T) {
 func TestValuesThatDoNotFitAnImplicitTypeBecomeDeadLetters(t *testing.T) {
 	ddl := csvTable(t, "t", "d DECIMAL(38, 0), i INT", "d,i", "1,1", strings.Repeat("9", 36)+",")
 	for query, want := range map[string]string{
+		"COALESCE(d, CAST(i AS DECIMAL(38, 18))) AS v FROM t":           "out of range for type",
 		"COALESCE(d, 0.0001) AS v FROM t":                               "out of range for type",
 		"d FROM t UNION ALL SELECT 0.0001 FROM t WHERE i = 2":           "out of range for type",
 		"CAST(ARRAY[i] AS ARRAY<INT NOT NULL>) AS v FROM t":             "NOT NULL element",

@@ -3,9 +3,11 @@ package sqlfile
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
@@ -46,6 +48,12 @@ func TestCollationsKeepKeys(t *testing.T) {
 		{"SELECT b.id FROM t a JOIN t FOR SYSTEM_TIME AS OF a.pt b ON a.s = b.s", false, false},
 		{"SELECT id FROM t WHERE s = bin", false, false},
 		{"SELECT id FROM t WHERE REGEXP(LOWER(s), 'a') AND CAST(turkish AS BYTES) = x'69'", false, false},
+		{"SELECT id FROM t WHERE REGEXP(TRIM(s), 'a')", false, true},
+		{"SELECT COUNT(*) FROM (SELECT CONCAT(turkish, '!') AS c FROM t UNION ALL SELECT 'a') GROUP BY c", false, true},
+		{"SELECT id FROM (SELECT id, FIRST_VALUE(turkish) AS f FROM t GROUP BY id) WHERE f = 'i'", false, true},
+		{"SELECT POSITION('@' IN TRIM(s)), INSTR(turkish, '-'), REGEXP_REPLACE(s, '[^0-9\\s]', 'x') FROM t", false, false},
+		{"SELECT id FROM t WHERE CONCAT(s, bin) = 'a'", false, false},
+		{"SELECT MAX_BY(s, id), MIN_BY(id, s), MAX(TRIM(s)) FROM t HAVING MAX_BY(s, id) > 'a'", true, false},
 		{"SELECT LISTAGG(DISTINCT s) FROM t", false, true},
 		{"WITH l AS " + latest + " SELECT b.id FROM t a JOIN l FOR SYSTEM_TIME AS OF a.ts b ON a.s = b.s", false, true},
 	} {
@@ -54,15 +62,35 @@ func TestCollationsKeepKeys(t *testing.T) {
 			if len(problems) > 0 {
 				t.Fatalf("%s: %v", c.sql, problems)
 			}
-			encoded, _ := json.Marshal(s.File.Operators)
-			view := s.File.Operators[len(s.File.Operators)-1]
-			return string(encoded), fmt.Sprint(view.UniqueKey, s.Plans[0].Changes, strings.Contains(string(encoded), ":3600000"))
+			last := s.File.Operators[len(s.File.Operators)-1]
+			encoded, _ := json.Marshal(s.File.Operators[:len(s.File.Operators)-1])
+			return string(encoded), fmt.Sprint(last.UniqueKey, s.Plans[0].Changes, strings.Contains(string(encoded), ":3600000"))
 		}
 		got, traits := compile(collatedTables)
 		bytewise, want := compile(strings.ReplaceAll(collatedTables, "database type", "other comment"))
 		_, problems := Parse("test", collatedTables+c.sql, nil)
 		if (got != bytewise) != c.changes || traits != want || (len(problems) > 0) != c.rejected {
 			t.Errorf("%s: changed %t, problems %v; got the key, mode and TTL %s, want %s", c.sql, got != bytewise, problems, traits, want)
+		}
+	}
+}
+
+func TestAViewStoresHowItsColumnsCompare(t *testing.T) {
+	const general, turkish = "varchar COLLATE utf8mb4_general_ci", "varchar COLLATE utf8mb4_turkish_ci"
+	const enum = `enum ["b","a"] COLLATE utf8mb4_general_ci`
+	for sql, want := range map[string]map[string]string{
+		"SELECT id, s AS name, e, turkish FROM t":                             {"name": general, "e": enum, "turkish": turkish},
+		"SELECT s, e, LOWER(MAX(s)) AS m, COUNT(*) FROM t GROUP BY s, e":      {"s": general, "e": enum, "m": general},
+		"SELECT TRIM(e) AS e, TRIM(turkish) AS u, LOWER(turkish) AS l FROM t": {"e": general, "u": turkish},
+		"SELECT 'a' AS a, CAST(CAST(s AS BYTES) AS STRING) AS raw FROM t":     nil,
+	} {
+		s, problems := Parse("test", collatedTables+sql, nil)
+		if len(problems) > 0 {
+			t.Fatalf("%s: %v", sql, problems)
+		}
+		var c view.Config
+		if err := json.Unmarshal(s.File.Operators[len(s.File.Operators)-1].Config, &c); err != nil || !maps.Equal(c.NativeTypes, want) {
+			t.Errorf("%s: got %v, %v; want %v", sql, c.NativeTypes, err, want)
 		}
 	}
 }

@@ -10,20 +10,32 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // unknownType is the native type of a declared column whose table could not be described.
 const unknownType = "unknown"
 
-// WithCollations records in their comments how the database compares the declared string columns of the tables that a script
-// reads. Line numbers do not change.
+// WithCollations records in their comments how a database or a materialized view compares the declared string columns of the
+// tables that a script reads. In a script with a local time zone, it also marks the TIMESTAMP columns that store instants. Line
+// numbers do not change.
 //
 // previous is the stored script whose state the script continues, or empty. Its keys depend on the collations that it has
 // recorded, so a column that had none gets none.
 func WithCollations(sql, previous string, describe Describer) string {
+	return withNativeTypes(sql, previous, describe, true)
+}
+
+// WithSourceCollations is WithCollations for a local run, which writes to no database.
+func WithSourceCollations(sql string, describe Describer) string {
+	return withNativeTypes(sql, "", describe, false)
+}
+
+func withNativeTypes(sql, previous string, describe Describer, writes bool) string {
 	statements, errs := syntax.Parse(sql)
 	in := &inference{describe: describe, described: map[string]description{}}
-	read, lent := map[string]bool{}, map[string]bool{}
+	read, lent, written := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, s := range statements {
 		if c, ok := s.(*syntax.Catalog); len(errs) > 0 || ok && in.catalogs.add(c) != nil {
 			return sql // the errors are reported when the script is compiled
@@ -31,20 +43,34 @@ func WithCollations(sql, previous string, describe Describer) string {
 		if t, ok := s.(*syntax.CreateTable); ok && t.Like != nil {
 			lent[last(t.Like)] = true
 		}
+		if insert, ok := s.(*syntax.Insert); ok {
+			written[last(insert.Into)] = writes
+		}
 		for _, name := range syntax.Scans(s) {
 			read[name] = true
 		}
 	}
 	var out strings.Builder
-	copied, stored := 0, storedTypes(previous)
+	copied, stored, local := 0, storedTypes(previous), hasLocalZone(statements)
 	for _, s := range statements {
 		t, ok := s.(*syntax.CreateTable)
-		if !ok || !read[last(t.Name)] && !lent[last(t.Name)] || len(in.described) >= MaxInferredTables {
+		if !ok || len(in.described) >= MaxInferredTables {
 			continue
 		}
+		name := last(t.Name)
 		for _, c := range t.Columns {
-			native := in.declaredType(t, c, stored)
-			if native == "" || native == unknownType && !read[last(t.Name)] { // a table that only lends its columns does not have to exist
+			typ, err := scalar.Type(c.Type)
+			if c.Value != nil || c.Metadata != "" || nativeTypeOf(c) != "" || err != nil {
+				continue
+			}
+			native := ""
+			if typ.Kind.Text() && (read[name] || lent[name]) {
+				native = in.declaredType(t, c, stored, collatedType)
+			} else if typ.Kind == sqltype.Timestamp && local && (read[name] || written[name]) {
+				native = in.declaredType(t, c, stored, instantType)
+			}
+			// A table does not have to exist if it only lends its columns, or if the pipeline creates it.
+			if native == "" || native == unknownType && !read[name] && (typ.Kind.Text() || createsTable(t)) {
 				continue
 			}
 			at, comment := c.To, nativeTypeComment+strings.ReplaceAll(native, "'", "''")
@@ -74,20 +100,18 @@ func storedTypes(script string) map[tableColumn]string {
 	return types
 }
 
-// declaredType returns the native type to record for a declared column, or an empty string.
-func (in *inference) declaredType(t *syntax.CreateTable, c syntax.ColumnDefinition, stored map[tableColumn]string) string {
-	if c.Value != nil || c.Metadata != "" || nativeTypeOf(c) != "" {
-		return ""
-	}
-	if typ, err := scalar.Type(c.Type); err != nil || !typ.Kind.Text() {
-		return ""
-	}
+// declaredType returns the native type to record for a declared column, or an empty string. typeOf selects it from the
+// description of the column's table.
+func (in *inference) declaredType(t *syntax.CreateTable, c syntax.ColumnDefinition, stored map[tableColumn]string, typeOf func(connector.Description, string) string) string {
 	was, existed := stored[tableColumn{last(t.Name), c.Name.Text}]
 	if catalog, ref := in.catalogs.find(last(t.Name)); catalog != nil {
 		t = catalog.define(t, ref, catalog.changes)
 	}
 	kind, options := describable(t)
-	if !readsDatabase(kind) {
+	fallback := cmp.Or(was, unknownType)
+	if with := optionsOf(t); with["connector"] == viewsource.Name {
+		kind, options, fallback = viewsource.Name, raw(map[string]any{"view": with["view"]}), was // the view can be created later
+	} else if !readsDatabase(kind) {
 		return ""
 	}
 	if existed && (was == "" || was == unknownType) {
@@ -95,7 +119,7 @@ func (in *inference) declaredType(t *syntax.CreateTable, c syntax.ColumnDefiniti
 	}
 	d, err := in.describeOnce(kind, options)
 	if err != nil {
-		return cmp.Or(was, unknownType)
+		return fallback
 	}
 	if d.Columns == nil {
 		return ""
@@ -104,11 +128,13 @@ func (in *inference) declaredType(t *syntax.CreateTable, c syntax.ColumnDefiniti
 	if at := slices.IndexFunc(names, func(n string) bool { return strings.EqualFold(n, name) }); at >= 0 && !slices.Contains(names, name) {
 		name = names[at]
 	}
-	if native := d.NativeTypes[name]; collationOf(native) != (query.Collation{}) {
+	if native := typeOf(d, name); kind == viewsource.Name || native == instantComment || collationOf(native) != (query.Collation{}) {
 		return native
 	}
 	return ""
 }
+
+func collatedType(d connector.Description, column string) string { return d.NativeTypes[column] }
 
 // readsDatabase reports whether a connector reads the tables of a catalog, or their changes.
 func readsDatabase(kind string) bool {

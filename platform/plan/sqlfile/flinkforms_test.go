@@ -101,7 +101,7 @@ func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
 		{"", kafka + "'value.fields-include' = 'EXCEPT_KEY'", "requires key columns"},
 		{"", kafka + "'properties.group.id' = 'g'", "warning table t has no 'scan.startup.mode'"},
 		{"", kafka + "'properties.auto.offset.reset' = 'latest'", "warning table t has no 'scan.startup.mode'"},
-		{"", kafka + "'key' = 'k'", "warning the key option does not apply when table t is read"},
+		{"", kafka + "'key' = 'k'", "name p"},
 		{"", "'connector' = 'filesystem', 'path' = 'file:///out', 'format' = 'csv', 'sink.rolling-policy.file-size' = '1MB'", `sink {"header":"no","roll_bytes":"1MB"}`},
 	} {
 		options := cmp.Or(c.options, "'connector' = 'topic', 'topic' = 't'")
@@ -122,22 +122,6 @@ func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s %s: %s, want %s", c.setting, c.options, got, c.want)
-		}
-	}
-}
-
-func TestADatabaseTimestampInALocalTimeZoneCausesAWarning(t *testing.T) {
-	for _, c := range []struct {
-		zone, declared string
-		warnings       int
-	}{{"Asia/Tokyo", "TIMESTAMP", 1}, {"Asia/Tokyo", "TIMESTAMP_LTZ", 0}, {"UTC", "TIMESTAMP", 0}} {
-		s, problems := Parse("p", "SET 'table.local-time-zone' = '"+c.zone+"'; CREATE TABLE t (ts "+c.declared+
-			") WITH ('connector' = 'postgres', 'url' = 'postgres://u@db/shop', 'table' = 't'); INSERT INTO t SELECT * FROM t", nil)
-		if len(problems) > 0 {
-			t.Fatal(problems)
-		}
-		if len(s.File.Warnings) != c.warnings {
-			t.Errorf("%+v: got the warnings %v", c, s.File.Warnings)
 		}
 	}
 }

@@ -214,18 +214,23 @@ func (t *table) recordKey() []string {
 	return strings.Split(t.with["key"], ";")
 }
 
-// warnOfIgnoredKey warns if a table without a primary key is read and has the key option, which makes a source an
-// upsert stream only in pipeline files.
-func (t *table) warnOfIgnoredKey() {
-	if t.definition == nil || len(t.keyOnly()) > 0 {
+// checkKeyOption rejects the key option of a table without a primary key that can only be read. It sets the record key of a sink,
+// and makes a source an upsert stream only in pipeline files.
+func (r *reader) checkKeyOption(t *table) {
+	if t.definition == nil || len(t.Key)+len(t.keyOnly()) > 0 || slices.ContainsFunc(r.outputs, func(o output) bool { return o.into == t }) {
 		return
 	}
+	persistent := strings.Index(r.text, PersistentHeading) // other scripts can write the tables that follow
 	for _, o := range t.definition.Options {
-		if o.Key == "key" {
-			t.warn(o, "the key option does not apply when table "+t.Name+" is read, so every record is a separate row", "to read upserts, declare PRIMARY KEY (…) NOT ENFORCED")
+		if o.Key == "key" && (persistent < 0 || o.From < persistent) {
+			r.rejectInexact(o, "the key option does not apply when table "+t.Name+" is read, so every record would be a separate row",
+				"to read upserts, declare PRIMARY KEY (…) NOT ENFORCED instead; otherwise remove the option")
 		}
 	}
 }
+
+// PersistentHeading introduces the definitions of the persistent objects that are appended to a script.
+const PersistentHeading = "-- Definitions of the persistent tables and views that this script uses:"
 
 // warnOfDefaultStart warns if a Kafka table seems to rely on Flink's default startup mode, group-offsets. Flink's
 // upsert-kafka connector always starts at the earliest offset.

@@ -22,9 +22,14 @@ func (r *reader) createIndex(s *syntax.CreateIndex) *syntax.Error {
 		return refuse(s.Name, "choose a different name", "index %s already exists", s.Name.Text)
 	}
 	x := pipelinespec.Index{Name: pipelinespec.Text{Value: s.Name.Text, Pos: r.pos(s.Name.Span)}, View: on.Text}
+	var natives map[string]string
+	if at := slices.IndexFunc(r.outputs, func(o output) bool { return o.view == on.Text }); at >= 0 { // unless the view is invalid
+		natives = r.outputs[at].nativeTypes
+	}
 	for _, c := range s.Columns {
 		r.meter.Step(1)
-		x.Columns = append(x.Columns, pipelinespec.IndexColumn{Name: pipelinespec.Text{Value: c.Name.Text, Pos: r.pos(c.Name.Span)}, Descending: c.Descending})
+		collation, _ := LiteralCollation(natives[c.Name.Text])
+		x.Columns = append(x.Columns, pipelinespec.IndexColumn{Name: pipelinespec.Text{Value: c.Name.Text, Pos: r.pos(c.Name.Span)}, Descending: c.Descending, Collation: collation})
 	}
 	f.Indexes = append(f.Indexes, x)
 	return nil

@@ -15,6 +15,13 @@ func (r *reader) checkExactness(plan *query.Relation, at syntax.Node, maintained
 	r.checkExpiryNearTemporalFilters(plan, at)
 	r.checkKeylessChangelog(plan, at, maintained)
 	r.checkNativeTypes(plan, at)
+	if scan, ok := plan.Op.(*query.Scan); ok {
+		if t, ok := scan.Table.Source.(*table); ok {
+			r.checkLocalTimestamps(t, slices.DeleteFunc(t.read(), func(f query.Field) bool {
+				return !slices.Contains(t.requiredColumns(), f.Name) && !slices.ContainsFunc(plan.Columns, func(c query.Column) bool { return c.Name == f.Name })
+			}))
+		}
+	}
 	if op, ok := plan.Op.(*query.Sessions); ok && op.In.Changes {
 		r.rejectInexact(at, "a retraction cannot shrink or split a session, so the session windows of an updating input would be wrong",
 			"compute the sessions from an append-only stream")
@@ -24,19 +31,10 @@ func (r *reader) checkExactness(plan *query.Relation, at syntax.Node, maintained
 // rejectInexactValue handles an expression whose value can be inexact. Outside strict mode, the user has chosen Flink's values.
 func (r *reader) rejectInexactValue(at syntax.Node, message, hint string) {
 	if r.options.strict {
-		r.rejectInexactInPipeline(at, message, hint)
+		r.rejectInexact(at, message, hint)
 	} else {
 		r.warnWithNote(at, message, hint)
 	}
-}
-
-// rejectInexactInPipeline is rejectInexact for a cause that an ad hoc query only reports next to its result.
-func (r *reader) rejectInexactInPipeline(at syntax.Node, message, hint string) {
-	if _, adHoc := r.topics.(StateCatalog); adHoc || r.options.asks {
-		r.warnWithNote(at, message, hint)
-		return
-	}
-	r.rejectInexact(at, message, hint)
 }
 
 // rejectInexact rejects a query whose result is right only if the data meets a condition that Weir cannot check, unless the user

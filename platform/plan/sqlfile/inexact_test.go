@@ -34,6 +34,7 @@ func TestQueriesThatCanKeepOutdatedRowsRequireASetting(t *testing.T) {
 		CREATE TABLE o (k INT, v BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'o');`
 	for _, script := range []string{
 		"SET 'table.exec.state.ttl' = '1 h'; INSERT INTO o SELECT k, SUM(v) FROM (SELECT k, v FROM u UNION ALL SELECT k, v FROM e) GROUP BY k",
+		"CREATE TABLE c (k INT, v INT) WITH ('connector' = 'topic', 'topic' = 'c', 'format' = 'json', 'key' = 'k'); INSERT INTO o SELECT k, SUM(v) FROM c GROUP BY k",
 		"INSERT INTO o SELECT k, v FROM e WHERE HOUR(ts) = HOUR(NOW())",
 		`CREATE TABLE c (k INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'c');
 			INSERT INTO o SELECT k, COUNT(*) FROM c GROUP BY k, SESSION(ts, INTERVAL '1' HOUR)`,
@@ -46,5 +47,12 @@ func TestQueriesThatCanKeepOutdatedRowsRequireASetting(t *testing.T) {
 		if s, problems := sqlfile.Parse("test", inexact+tables+script, nil); len(problems) > 0 || len(s.File.Warnings) != 1 {
 			t.Errorf("%s with the setting: got the problems %v", script, problems)
 		}
+	}
+}
+
+func TestTheKeyOptionOfAPersistentTableIsForItsWriters(t *testing.T) {
+	script := "SELECT * FROM c;\n" + sqlfile.PersistentHeading + "\nCREATE TABLE c (k INT) WITH ('connector' = 'topic', 'topic' = 'c', 'format' = 'json', 'key' = 'k')"
+	if s, problems := sqlfile.Parse("test", script, nil); len(problems) > 0 || len(s.File.Warnings) > 0 {
+		t.Errorf("got the problems %v", problems)
 	}
 }

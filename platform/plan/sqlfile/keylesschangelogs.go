@@ -70,6 +70,20 @@ func (t *table) identifyingColumns() []query.Field {
 	return slices.DeleteFunc(t.read(), func(f query.Field) bool { return t.metadata[f.Name].of != "" })
 }
 
+// unqueried returns the columns that the source decodes only for retraction checks.
+func (s *source) unqueried(t *table) (names []string) {
+	if !t.projects() {
+		return nil
+	}
+	queried := s.projection(t, s.queried)
+	for _, f := range s.columns {
+		if !slices.Contains(queried, f.Name) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
 // checkRetractions returns the rows of a source without its unmatched retractions.
 func (l *lowering) checkRetractions(op *query.Scan, s *source) *source {
 	var c calc.Config

@@ -35,3 +35,20 @@ func TestTheDeleteOfARowThatWasNeverInsertedIsADeadLetter(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInvalidValueThatNoQueryReadsKeepsItsRow(t *testing.T) {
+	ddl := jsonTable(t, "id INT, amount INT, age INT NOT NULL", "debezium-json",
+		`{"op":"c","after":{"id":1,"amount":1,"age":"x"}}`, `{"op":"c","after":{"id":2,"amount":20,"age":2}}`, `{"op":"c","after":{"id":3,"amount":300,"age":"x"}}`,
+		`{"op":"u","before":{"id":1,"amount":1,"age":"x"},"after":{"id":1,"amount":2,"age":1}}`,
+		`{"op":"u","before":{"id":2,"amount":20,"age":2},"after":{"id":2,"amount":30,"age":"y"}}`,
+		`{"op":"u","before":{"id":1,"amount":2,"age":1},"after":{"id":1,"amount":3,"age":1}}`,
+		`{"op":"d","before":{"id":3,"amount":300,"age":"x"}}`,
+		`{"op":"d","before":{"id":9,"amount":3,"age":"x"}}`, `{"op":"c","after":{"id":4,"amount":"x","age":4}}`)
+	got, err := run(t, ddl+"SELECT COUNT(*), SUM(amount) FROM t")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(got.rows, []string{"2, 33"}) || len(got.dead) != 2 {
+		t.Errorf("got the rows %q and the dead letters %q, want those of the last two records", got.rows, got.dead)
+	}
+}

@@ -73,6 +73,7 @@ type source struct {
 	name    string
 	columns []query.Field
 	scans   [][]string // the columns of each scan
+	queried []string   // the columns of all scans, without those that only a retraction check reads
 	readers int        // the outputs that scan it
 	// isolated is set if its rows are stored once per set of scanned columns.
 	isolated bool

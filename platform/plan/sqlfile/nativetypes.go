@@ -61,13 +61,14 @@ func collationOf(native string) (c query.Collation) {
 func (r *reader) checkNativeTypes(plan *query.Relation, at syntax.Node) {
 	for _, c := range plan.Comparisons() {
 		for _, operand := range c.Operands {
-			column, native := nativeType(plan, operand)
-			if native == unknownType {
-				r.rejectInexactInPipeline(at, "column "+column+" would be compared by bytes, because its collation could not be read from the database",
-					"make sure that the Weir server can read the table, and that you have the deploy role; then apply an existing pipeline with --backfill")
-			} else if effect := comparisonDifference(plan, c, native); effect != "" {
-				name, _ := cutLabels(native)
-				r.rejectInexact(at, fmt.Sprintf("column %s has the type %s in its database, but would be compared as a STRING, so %s", column, name, effect), conversionHint(native))
+			for _, f := range nativeSources(operand, plan.Op.Inputs()...) {
+				if f.NativeType == unknownType {
+					r.rejectInexact(at, "column "+f.Name+" would be compared by bytes, because its collation could not be read from the database",
+						"make sure that the Weir server can read the table, and that you have the deploy role; then apply an existing pipeline with --backfill")
+				} else if effect := comparisonDifference(plan, c, f.NativeType); effect != "" {
+					name, _ := cutLabels(f.NativeType)
+					r.rejectInexact(at, fmt.Sprintf("column %s has the type %s in its database, but would be compared as a STRING, so %s", f.Name, name, effect), conversionHint(f.NativeType))
+				}
 			}
 		}
 	}
@@ -110,12 +111,13 @@ func comparisonDifference(plan *query.Relation, c query.Comparison, native strin
 		if operand.Op == expr.OpConstant {
 			return native != fmt.Sprintf("char(%d)", utf8.RuneCountInString(operand.Value.Text))
 		}
-		_, other := nativeType(plan, operand)
-		return other != native
+		others := nativeSources(operand, plan.Op.Inputs()...)
+		return len(others) == 0 || slices.ContainsFunc(others, func(other query.StringSource) bool { return other.NativeType != native })
 	}
 	comparesBytes := func(operand *expr.Node) bool { // the database then does so too
-		_, other := nativeType(plan, operand)
-		return strings.HasSuffix(other, "_bin") || native == "citext" && !c.Search && other == "" && operand.Op != expr.OpConstant
+		others := nativeSources(operand, plan.Op.Inputs()...)
+		return slices.ContainsFunc(others, func(other query.StringSource) bool { return isBinary(other.NativeType) }) ||
+			native == "citext" && !c.Search && len(others) == 0 && operand.Op != expr.OpConstant
 	}
 	name, _ := cutLabels(native)
 	kind, _, collated := strings.Cut(name, " COLLATE ")
@@ -149,18 +151,11 @@ func conversionHint(native string) string {
 	return "convert the column to a number, or cast it to BYTES to compare its text"
 }
 
-// nativeType returns the name and the native type of the table column that an operand reads, if it has such a type.
-func nativeType(plan *query.Relation, operand *expr.Node) (column, native string) {
-	scanned, column := plan.ScannedColumn(operand)
-	if scanned == nil {
-		return "", ""
-	}
-	if t, ok := scanned.Source.(*table); ok && t.definition != nil {
-		for _, c := range t.definition.Columns {
-			if name := nativeTypeOf(c); name != "" && c.Name.Text == column {
-				return column, name
-			}
-		}
-	}
-	return "", ""
+func isBinary(native string) bool { return strings.HasSuffix(native, "_bin") }
+
+// nativeSources returns the table columns whose native types apply to a value. A function passes on a collation, but not a type.
+func nativeSources(value *expr.Node, in ...*query.Relation) []query.StringSource {
+	return slices.DeleteFunc(query.StringSources(value, in...), func(s query.StringSource) bool {
+		return s.NativeType == "" || s.Computed && s.NativeType != unknownType && !strings.Contains(s.NativeType, " COLLATE ")
+	})
 }

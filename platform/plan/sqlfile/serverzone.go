@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
@@ -66,23 +65,6 @@ func (t *table) isMySQL() bool {
 	}
 	delegate := t.connector.System // the postgres connector passes MySQL URLs on
 	return delegate == nil || delegate(connector.Settings{"url": {Value: t.with["url"]}}) != t.connector.Name
-}
-
-// warnOfLocalTimestamps warns if a script with a local time zone declares a TIMESTAMP column of a database table. If that
-// column stores instants, the connector converts them in UTC. The columns of a catalog have the right types.
-func (r *reader) warnOfLocalTimestamps(t *table) {
-	zone := r.scalarBinder(nil).Zone
-	if c, _ := r.catalogs.find(last(t.definition.Name)); c != nil || t.connector == nil || t.with[timeZoneOption] != "" || timezone.IsUTC(zone) {
-		return
-	}
-	instants := t.connector.InstantType
-	for _, f := range t.Columns {
-		if instants != "" && f.Value == nil && f.Type.Kind == sqltype.Timestamp {
-			t.warn(t.definition, "if column "+f.Name+" has the type "+instants+" in the database, it is read and written in UTC, not in "+zone,
-				"declare such columns as TIMESTAMP_LTZ")
-			return
-		}
-	}
 }
 
 // isDatabase reports whether the name of a connector or the scheme of a URL is a type of catalog.

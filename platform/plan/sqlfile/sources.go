@@ -41,7 +41,6 @@ func (t *table) source(read *source, once bool) (pipelinespec.Source, error) {
 		s.Connector, s.Topic, s.File, s.Format, s.Key, s.Options = t.place(t.connector.Source.Spec, fields)
 		if len(t.Key) == 0 {
 			s.Key = text("") // every record is a row
-			t.warnOfIgnoredKey()
 		}
 		t.warnOfDefaultStart()
 		s.Alone = path.Ext(s.File.Value) != "" && !strings.ContainsAny(s.File.Value, "*?[") // a directory has no extension
@@ -78,6 +77,7 @@ func (l *lowering) tables(plan *query.Relation) {
 					l.sources[op.Table].exact = true
 				}
 			}
+			l.sources[op.Table].queried = append(l.sources[op.Table].queried, names...)
 			if l.checkedScans[op] {
 				for _, f := range op.Table.Source.(*table).identifyingColumns() {
 					names = append(names, f.Name)
@@ -148,7 +148,9 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		if !r.options.asks && t.projects() && (len(t.replaces) == 0 || s.isolated) && made.VersionKey == nil {
 			made.Projections = s.projections(t)
 		}
+		made.Identifying = s.unqueried(t)
 		made.Precisions = l.precisions(t, s.columns, slices.Concat(t.Key, t.replaces))
+		r.checkKeyOption(t)
 		r.noteSampledColumns(t)
 		if t.definition == nil && t.kept == "" {
 			r.script.Undeclared = append(r.script.Undeclared, made.Name.Value)

@@ -172,7 +172,8 @@ type output struct {
 	ttl     int64 // the setting at the statement, in milliseconds
 	viewTTL int64 // the view's own TTL, query.NoTTL, or 0 if it has none
 
-	freshness time.Duration // of a materialized table
+	freshness   time.Duration     // of a materialized table
+	nativeTypes map[string]string // as in view.Config
 }
 
 func (r *reader) problem(e *syntax.Error) {
@@ -412,7 +413,7 @@ func (r *reader) sink(l *lowering, o *output) *syntax.Error {
 	final.Op = c
 	at := l.relation(final)
 	if o.view != "" {
-		l.keep(o.view, o.viewTTL, final, at)
+		l.keep(o, final, at)
 		return nil
 	}
 	s := pipelinespec.Sink{Name: text(ResultSink), Input: text(at.from), Pos: r.pos(o.at.At())}
@@ -424,6 +425,7 @@ func (r *reader) sink(l *lowering, o *output) *syntax.Error {
 	}
 	s.Name = text(o.into.Name)
 	o.into.inheritServerZone(o.rows)
+	r.checkLocalTimestamps(o.into, o.into.written())
 	if err := o.into.sink(&s, o.at); err != nil {
 		return err
 	}

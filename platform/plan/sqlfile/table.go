@@ -69,6 +69,11 @@ func (r *reader) Table(name string) (*query.Table, error) {
 		if kept, ok := r.topics.(StateCatalog); ok {
 			if t.Columns, t.Key, found, err = kept.View(name); found {
 				t.kept, t.where, t.Bounded = connectors.View, map[string]any{"view": name}, true
+				for i := range t.Columns {
+					if f := &t.Columns[i]; f.NativeType != "" {
+						f.Collation = collationOf(f.NativeType)
+					}
+				}
 				if f, ok := r.topics.(Follower); ok && f.FollowsViews() {
 					t.kept, t.Bounded, t.Changes, t.Key = viewsource.Name, false, true, nil
 				}
@@ -222,8 +227,8 @@ func (r *reader) bind(t *table) error {
 				return err
 			}
 			f.Type = typ
-			if native := nativeTypeOf(c); native != "" {
-				f.Collation = collationOf(native)
+			if native := nativeTypeOf(c); native != "" && typ.Kind.Text() {
+				f.NativeType, f.Collation = native, collationOf(native)
 			}
 			scope[f.Name] = expr.Column(f.Name, typ)
 			if c.Metadata != "" {
@@ -279,11 +284,7 @@ func (r *reader) bind(t *table) error {
 	if err := t.connect(d); err != nil {
 		return err
 	}
-	if err := t.applyServerZone(); err != nil {
-		return err
-	}
-	r.warnOfLocalTimestamps(t)
-	return nil
+	return t.applyServerZone()
 }
 
 // bindForUse binds a table that is read or written. A table that is only described, or copied with LIKE,

@@ -47,11 +47,14 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	if r.options.asks {
 		return nil
 	}
-	names := map[string]string{}
+	names, natives := map[string]string{}, map[string]string{}
 	for i, c := range columns {
 		names[c.ID] = c.Name
 		if len(s.Columns) > 0 {
 			names[c.ID] = s.Columns[i].Text
+		}
+		if native := resultType(rows, c); native != "" {
+			natives[names[c.ID]] = native
 		}
 	}
 	named := *rows
@@ -61,7 +64,7 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 			c.Name = names[c.ID]
 		}
 	}
-	r.outputs = append(r.outputs, output{view: name.Text, rows: &named, at: s, ttl: r.options.ttl, viewTTL: ttl, freshness: freshness})
+	r.outputs = append(r.outputs, output{view: name.Text, rows: &named, at: s, ttl: r.options.ttl, viewTTL: ttl, freshness: freshness, nativeTypes: natives})
 	r.script.Views = append(r.script.Views, pipelinespec.Text{Value: name.Text, Pos: r.pos(name.Span)})
 	return nil
 }
@@ -88,8 +91,9 @@ func (r *reader) viewBackfill(s *syntax.CreateView) *syntax.Error {
 }
 
 // keep ends a view's query with the operator that stores its rows.
-func (l *lowering) keep(name string, ttl int64, rows *query.Relation, at *place) {
-	c := view.Config{Name: name}
+func (l *lowering) keep(o *output, rows *query.Relation, at *place) {
+	name, ttl := o.view, o.viewTTL
+	c := view.Config{Name: name, NativeTypes: o.nativeTypes}
 	if !l.once {
 		if ttl == 0 && !temporallyFiltered(rows) { // scripts use their TTL to hide the inactive rows of a table
 			ttl = l.ttl

@@ -51,6 +51,8 @@ type Raw struct {
 	// File decodes the record if that depends on the file that contains it. For an opaque record, it is valid only until
 	// the next call of the reader.
 	File Projector
+	// Lenient makes a Projection read invalid values as NULL, if its format supports that.
+	Lenient bool
 }
 
 // Fetch is what a reader gives in one go. The caller owns Batch.

@@ -61,6 +61,14 @@ func alignScales(operands []*Node) {
 // CheckedCast is the function that fails the row on overflow, where CAST returns NULL or wraps around.
 const CheckedCast = "CHECKED CAST"
 
+// Common returns the type for values of two types. In strict mode, a conversion to it can fail, but does not round a decimal.
+func (c Coercion) Common(a, b sqltype.Type) (sqltype.Type, bool) {
+	if c.Strict {
+		return sqltype.CommonExact(a, b)
+	}
+	return sqltype.Common(a, b)
+}
+
 // Convert casts an input of an operation to the common type of all its inputs.
 func (c Coercion) Convert(operation string, n *Node, common sqltype.Type) (*Node, error) {
 	from, name := n.Type, castName

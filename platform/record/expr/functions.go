@@ -143,7 +143,7 @@ func (b *binding) want(i int, t sqltype.Type) error {
 func (b *binding) common(first, step int) (sqltype.Type, error) {
 	t := b.args[first].Type
 	for i := first + step; i < len(b.args); i += step {
-		next, ok := sqltype.Common(t, b.args[i].Type)
+		next, ok := b.coercion.Common(t, b.args[i].Type)
 		if !ok {
 			if next, ok = b.literal(t, i); !ok {
 				return t, fmt.Errorf("%s: types %s and %s have no common type", b.name, t.Plain(), b.args[i].Type.Plain())

@@ -41,6 +41,8 @@ type Node struct {
 	Strict bool `json:"strict,omitempty"`
 	// Assigns is set for the cast of an INSERT. If it is strict, it also fails for a string that it would truncate.
 	Assigns bool `json:"assigns,omitempty" lineage:"tuning"`
+	// Guarded makes a Program evaluate the whole expression as Checked returns it. Unlike Strict, it does not change lineage.
+	Guarded bool `json:"guarded,omitempty" lineage:"tuning"`
 }
 
 // Constant is one value of the node's type.

@@ -85,6 +85,9 @@ func NewProgram(in *schema.Schema) *Program {
 
 // Add compiles an expression and returns its index for Value.
 func (p *Program) Add(n *Node) (int, error) {
+	if n.Guarded {
+		n = Checked(n, true)
+	}
 	u, err := p.compile(n, false)
 	if err != nil {
 		return 0, err

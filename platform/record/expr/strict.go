@@ -106,6 +106,17 @@ func Checked(n *Node, times bool) *Node {
 	return check(n)
 }
 
+// Guard returns an expression, which can be nil, with Guarded set if that makes a difference.
+func Guard(n *Node) *Node {
+	var identities Identities
+	if n == nil || identities.Of(Checked(n, true)) == identities.Of(n) {
+		return n
+	}
+	guarded := *n
+	guarded.Guarded = true
+	return &guarded
+}
+
 // strictKernel adds the checks of a strict call to its kernel. Casts have their own checks.
 func strictKernel(n *Node, lenient kernel) kernel {
 	check := checkNumber

@@ -63,7 +63,17 @@ func Arithmetic(op byte, a, b Type) (Type, bool) {
 
 // Common returns the common supertype for CASE, COALESCE, UNION and VALUES, or false if there is
 // none.
-func Common(a, b Type) (Type, bool) {
+func Common(a, b Type) (Type, bool) { return common(a, b, capped) }
+
+// CommonExact is like Common, but never reduces the scale of a decimal. Above MaxPrecision, it drops integer digits instead.
+func CommonExact(a, b Type) (Type, bool) {
+	return common(a, b, func(precision, scale int) Type { return DecimalOf(min(precision, MaxPrecision), scale) })
+}
+
+// decimalLimit returns a decimal type for a precision that can exceed MaxPrecision.
+type decimalLimit func(precision, scale int) Type
+
+func common(a, b Type, limit decimalLimit) (Type, bool) {
 	nullable := a.Nullable || b.Nullable || a.Kind == Null || b.Kind == Null
 	switch {
 	case a.Kind == Null:
@@ -71,7 +81,7 @@ func Common(a, b Type) (Type, bool) {
 	case b.Kind == Null:
 		return a.Or(nullable), true
 	case a.Kind.Numeric() && b.Kind.Numeric():
-		return commonNumber(a, b).Or(nullable), true
+		return commonNumber(a, b, limit).Or(nullable), true
 	case a.Kind.Text() && b.Kind.Text():
 		return commonLength(a, b, Char, Varchar).Or(nullable), true
 	case a.Kind.Blob() && b.Kind.Blob():
@@ -81,12 +91,12 @@ func Common(a, b Type) (Type, bool) {
 	case a.Kind != b.Kind:
 		return Type{}, false
 	case a.Kind.Nested():
-		return commonNested(a, b, nullable)
+		return commonNested(a, b, nullable, limit)
 	}
 	return a.Or(nullable), true
 }
 
-func commonNumber(a, b Type) Type {
+func commonNumber(a, b Type, limit decimalLimit) Type {
 	switch {
 	case a.Kind == Double || b.Kind == Double || a.Kind == Float && b.Kind == Decimal || a.Kind == Decimal && b.Kind == Float:
 		return Of(Double)
@@ -97,7 +107,7 @@ func commonNumber(a, b Type) Type {
 	}
 	a, b = a.AsDecimal(), b.AsDecimal()
 	scale := max(a.Scale, b.Scale)
-	return capped(max(a.Precision-a.Scale, b.Precision-b.Scale)+scale, scale)
+	return limit(max(a.Precision-a.Scale, b.Precision-b.Scale)+scale, scale)
 }
 
 // commonLength returns a fixed-length type if both types have the same fixed length, and a variable-length type otherwise.
@@ -120,13 +130,13 @@ func commonTime(a, b Type, nullable bool) (Type, bool) {
 	return Type{Kind: max(a.Kind, b.Kind), Precision: max(a.Precision, b.Precision), Nullable: nullable}, true
 }
 
-func commonNested(a, b Type, nullable bool) (Type, bool) {
+func commonNested(a, b Type, nullable bool, limit decimalLimit) (Type, bool) {
 	out := Type{Kind: a.Kind, Nullable: nullable}
 	join := func(x, y *Type) (*Type, bool) {
 		if x == nil || y == nil {
 			return nil, x == nil && y == nil
 		}
-		t, ok := Common(*x, *y)
+		t, ok := common(*x, *y, limit)
 		return &t, ok
 	}
 	var ok bool
@@ -137,7 +147,7 @@ func commonNested(a, b Type, nullable bool) (Type, bool) {
 		return out, false
 	}
 	for i := range a.Fields {
-		t, ok := Common(a.Fields[i].Type, b.Fields[i].Type)
+		t, ok := common(a.Fields[i].Type, b.Fields[i].Type, limit)
 		if !ok {
 			return out, false
 		}

@@ -11,6 +11,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/support/ordering"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -43,7 +44,7 @@ func (l *lookup) sortOrder() (order []ordering.By, ok bool) {
 // sortColumn returns the view's column that an item of ORDER BY names, unless the item can also be an alias.
 func (l *lookup) sortColumn(e syntax.Expr) string {
 	c := l.column(e)
-	if c == nil {
+	if c == nil || !sqlfile.SortsByBytes(l.view.NativeTypes[c.Name]) {
 		return ""
 	}
 	for i, result := range l.columns {

@@ -104,6 +104,7 @@ func (p *indexPlanner) encode(plan *indexPlan, value *expr.Constant) []byte {
 		if b.Reset(); !appendConstant(b.Column(0), value) {
 			return nil
 		}
+		c.Collation = "" // the value is already a key
 		encoded = c.Append(nil, &b.Columns()[0])
 	}
 	if slices.ContainsFunc(plan.scans, func(s views.IndexScan) bool { return !s.Prefix.With(encoded).Fits() }) {
@@ -119,10 +120,10 @@ func isColumn(n *expr.Node, name string) bool {
 
 // valuesOf returns the sort keys of the values to which a condition restricts the next column, or nil.
 func (p *indexPlanner) valuesOf(plan *indexPlan, n *expr.Node) (values [][]byte, exact bool) {
-	name := plan.index.Columns[plan.equal].Name
+	name := indexedName(plan.index.Columns[plan.equal])
 	d := disjunction{key: []string{name}, exact: true}
 	terms := d.terms(n)
-	if n != nil && n.Op == expr.OpCall && n.Name == "IS NULL" && isColumn(n.Args[0], name) {
+	if n != nil && n.Op == expr.OpCall && n.Name == "IS NULL" && isColumn(n.Args[0], columnOfKeys(name)) {
 		terms, d.exact = []term{{name: {Null: true}}}, true
 	}
 	for _, t := range terms {
@@ -174,11 +175,11 @@ func (p *indexPlanner) bound(plan *indexPlan, n *expr.Node) bool {
 		return false
 	}
 	column, value := n.Args[0], n.Args[1]
-	if !isColumn(column, c.Name) {
+	if !isColumn(column, indexedName(c)) {
 		column, value, how.lower = value, column, !how.lower
 	}
 	value = folded(bare(value))
-	if !isColumn(column, c.Name) || value.Op != expr.OpConstant || value.Value.Null || !keyComparable(bare(column).Type, value.Type) {
+	if !isColumn(column, indexedName(c)) || value.Op != expr.OpConstant || value.Value.Null || !keyComparable(bare(column).Type, value.Type) {
 		return false
 	}
 	encoded := p.encode(plan, value.Value)
@@ -216,13 +217,13 @@ func (p *indexPlanner) sort(plan *indexPlan, order []ordering.By) {
 	columns, next := plan.index.Columns, plan.equal
 	ties, moveNulls := false, false
 	for _, by := range order {
-		if slices.ContainsFunc(columns[:next], func(c view.IndexColumn) bool { return c.Name == by.Column }) {
+		if slices.ContainsFunc(columns[:next], func(c view.IndexColumn) bool { return indexedName(c) == by.Column }) {
 			continue
 		}
-		if ties = next == len(columns) || columns[next] != (view.IndexColumn{Name: by.Column, Descending: by.Descending}); ties {
+		if ties = next == len(columns) || indexedName(columns[next]) != by.Column || columns[next].Descending != by.Descending; ties {
 			break
 		}
-		nullsLast := by.NullsApart != by.Descending && p.input.Fields[p.input.Index(by.Column)].Type.Nullable
+		nullsLast := by.NullsApart != by.Descending && p.input.Fields[p.input.Index(columns[next].Name)].Type.Nullable
 		if ties = nullsLast && next > plan.equal; ties {
 			break
 		}

@@ -35,7 +35,7 @@ func (t *tables) narrow(f *pipelinespec.Pipeline) {
 		if !h.Counted {
 			h.keys, _ = keysOf(&h.View, c.Where)
 		}
-		h.conditions, h.limit = conjuncts(nil, c.Where), limitAfter(f, reader)
+		h.conditions, h.limit = conjuncts(nil, withKeyColumns(c.Where)), limitAfter(f, reader)
 	}
 }
 

@@ -60,10 +60,10 @@ func sourceOrder(chain []*calc.Config, order []ordering.By) (out []ordering.By) 
 	for _, by := range order {
 		for _, c := range slices.Backward(chain) {
 			at := slices.IndexFunc(c.Columns, func(c calc.Column) bool { return c.Name == by.Column })
-			if at < 0 || c.Columns[at].Value.Op != expr.OpColumn {
+			if at < 0 || withKeyColumns(c.Columns[at].Value).Op != expr.OpColumn {
 				return append(out, ordering.By{})
 			}
-			by.Column = c.Columns[at].Value.Name
+			by.Column = withKeyColumns(c.Columns[at].Value).Name
 		}
 		out = append(out, by)
 	}
@@ -77,7 +77,7 @@ func cutoffOf(f *pipelinespec.Pipeline) *Cutoff {
 		return nil
 	}
 	l := limitAfter(f, onlyReader(f, f.Sources[0].Name.Value))
-	if l == nil || slices.ContainsFunc(l.order, func(by ordering.By) bool { return by.Column == "" }) {
+	if l == nil || slices.ContainsFunc(l.order, func(by ordering.By) bool { return by.Column == "" || by.Column != columnOfKeys(by.Column) }) {
 		return nil
 	}
 	order, name := slices.Clone(l.rank.Order), l.operator

@@ -12,6 +12,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -144,13 +145,22 @@ func (s *Service) lookup(ctx context.Context, l *lookup) (*weirv1.RunQueryRespon
 	if r := s.options.Views.Incomplete(ctx, &v.View); r != nil {
 		out.Incomplete = append(out.Incomplete, r)
 	}
-	where := l.condition(l.Where)
 	if !v.Counted && len(l.order) == 0 {
-		if keys, exact := keysIn(v.KeySchema, v.Key, where); exact && len(keys) <= views.MaxKeys {
-			return out, l.readKeys(ctx, keys, out)
+		if keys, exact := keysIn(v.KeySchema, v.Key, l.condition(l.Where, false)); exact && len(keys) <= views.MaxKeys {
+			// A key is unique in its collation, so only a key that is not found can be stored with another spelling.
+			err := l.readKeys(ctx, keys, out)
+			if err != nil || int64(len(out.Rows)) == min(int64(len(keys)), l.maxRows) || !slices.ContainsFunc(v.Key, l.hasCollation) {
+				return out, err
+			}
+			out.Rows = nil
 		}
 	}
-	return out, l.readIndex(ctx, where, out)
+	return out, l.readIndex(ctx, l.condition(l.Where, true), out)
+}
+
+func (l *lookup) hasCollation(column string) bool {
+	name, _ := sqlfile.LiteralCollation(l.view.NativeTypes[column])
+	return name != ""
 }
 
 // readKeys adds the rows of some keys to a response.
@@ -231,7 +241,8 @@ func (l *lookup) column(e syntax.Expr) *view.Column {
 }
 
 // condition converts comparisons of columns with literals, combined by AND, OR and IN. Any other part becomes nil.
-func (l *lookup) condition(e syntax.Expr) *expr.Node {
+// If collates is set, it compares the collation keys of the columns that have them; see keyColumn.
+func (l *lookup) condition(e syntax.Expr, collates bool) *expr.Node {
 	switch e := e.(type) {
 	case *syntax.In:
 		if e.Not || e.Query != nil {
@@ -239,7 +250,7 @@ func (l *lookup) condition(e syntax.Expr) *expr.Node {
 		}
 		out := &expr.Node{Op: expr.OpCall, Name: "OR"}
 		for _, item := range e.List {
-			out.Args = append(out.Args, l.comparison("=", e.Value, item))
+			out.Args = append(out.Args, l.comparison("=", collates, e.Value, item))
 		}
 		return out
 	case *syntax.Call:
@@ -247,9 +258,9 @@ func (l *lookup) condition(e syntax.Expr) *expr.Node {
 		switch {
 		case !e.Operator || len(e.Args) != 2:
 		case e.Name.Text == "AND" || e.Name.Text == "OR":
-			return &expr.Node{Op: expr.OpCall, Name: e.Name.Text, Args: []*expr.Node{l.condition(e.Args[0]), l.condition(e.Args[1])}}
+			return &expr.Node{Op: expr.OpCall, Name: e.Name.Text, Args: []*expr.Node{l.condition(e.Args[0], collates), l.condition(e.Args[1], collates)}}
 		case e.Name.Text == "=" || inequality:
-			return l.comparison(e.Name.Text, e.Args[0], e.Args[1])
+			return l.comparison(e.Name.Text, collates, e.Args[0], e.Args[1])
 		}
 	}
 	return nil
@@ -259,15 +270,23 @@ func (l *lookup) condition(e syntax.Expr) *expr.Node {
 var castBits = map[string]int{"SMALLINT": 16, "INT": 32, "INTEGER": 32, "BIGINT": 64, "STRING": 0}
 
 // comparison converts the comparison of a column with a literal, in either order.
-func (l *lookup) comparison(name string, operands ...syntax.Expr) *expr.Node {
+func (l *lookup) comparison(name string, collates bool, operands ...syntax.Expr) *expr.Node {
 	for i, operand := range operands {
 		c := l.column(operand)
 		if c == nil {
 			continue
 		}
+		native := l.view.NativeTypes[c.Name]
+		collation, supported := sqlfile.LiteralCollation(native)
+		if !supported || name != "=" && !sqlfile.SortsByBytes(native) {
+			return nil
+		}
 		if value := l.constant(operands[1-i], c.Type.Kind); value != nil {
 			args := make([]*expr.Node, 2)
 			args[i], args[1-i] = expr.Column(c.Name, c.Type), expr.Literal(c.Type, *value)
+			if collates && collation != "" {
+				args[i].Name, args[1-i] = keyColumn(c.Name, collation), expr.Collate(expr.CollationKey, args[1-i], collation)
+			}
 			return &expr.Node{Op: expr.OpCall, Name: name, Args: args}
 		}
 	}

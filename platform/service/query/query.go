@@ -47,7 +47,7 @@ type Pipelines interface {
 	Tables(namespace string) []*catalog.Table
 	HasSecret(namespace, name string) bool
 	// Infer adds the columns that a script leaves to external systems.
-	Infer(ctx context.Context, namespace string, text []byte) ([]byte, error)
+	Infer(ctx context.Context, namespace string, text []byte, how pipelines.Inference) ([]byte, error)
 	PushInlineFunctions(ctx context.Context, namespace string, text []byte) error
 }
 
@@ -211,7 +211,7 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 	refused := func(problems []pipelinespec.Problem) error {
 		return &pipelines.ProblemsError{Problems: frontend.AttributeProblems(typed, whole, problems)}
 	}
-	inferred, err := tables.infer(whole)
+	inferred, err := tables.infer(r.GetSql(), whole)
 	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok {
 		if tables.drafts == nil {
 			return nil, nil, refused(bad.Problems)
@@ -277,12 +277,12 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 	return plan, script, nil
 }
 
-// infer adds the columns that a script leaves to external systems.
-func (t *tables) infer(text []byte) ([]byte, error) {
+// infer adds the columns that a script leaves to external systems. text is the script with its persistent tables.
+func (t *tables) infer(script string, text []byte) ([]byte, error) {
 	if t.pipelines == nil {
 		return text, nil
 	}
-	return t.pipelines.Infer(t.ctx, t.namespace, text)
+	return t.pipelines.Infer(t.ctx, t.namespace, text, pipelines.Inference{Persistent: !setsOptions(script, statementOf(t.ctx).trees()...), Draft: t.drafts != nil})
 }
 
 // tables are the topics and the views of a namespace, for the planner and for SQL.

@@ -25,7 +25,7 @@ func (*sweeping) ModuleNames(string) []string    { return nil }
 func (*sweeping) Table(string, string) string    { return "" }
 func (*sweeping) HasSecret(string, string) bool  { return false }
 func (*sweeping) Tables(string) []*catalog.Table { return nil }
-func (*sweeping) Infer(_ context.Context, _ string, text []byte) ([]byte, error) {
+func (*sweeping) Infer(_ context.Context, _ string, text []byte, _ pipelines.Inference) ([]byte, error) {
 	return text, nil
 }
 func (*sweeping) PushInlineFunctions(context.Context, string, []byte) error { return nil }

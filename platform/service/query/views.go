@@ -80,7 +80,7 @@ func (t *tables) View(name string) ([]query.Field, []string, bool, error) {
 	}
 	var fields []query.Field
 	for _, c := range h.Columns {
-		fields = append(fields, query.Field{Name: c.Name, Type: c.Type})
+		fields = append(fields, query.Field{Name: c.Name, Type: c.Type, NativeType: h.NativeTypes[c.Name]})
 	}
 	if h.Counted {
 		return fields, nil, true, nil

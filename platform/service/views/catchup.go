@@ -133,7 +133,7 @@ func (u *catchUp) requireView(ctx context.Context, p *catalog.Pipeline, read *pi
 	}
 	if !read.Aligned {
 		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "a read cannot wait for pipeline %s, which reads view %s with an older plan", p.Name, read.View),
-			"define the pipeline in SQL, and apply it with --replan")
+			"apply the pipeline with --replan")
 	}
 	return func(ctx context.Context, c *checkpoint) (bool, error) {
 		latest, err := u.tracker.latest(ctx, owner)

@@ -15,6 +15,8 @@ import (
 type Declared struct {
 	Time      *expr.Node `json:"time"`
 	Watermark *expr.Node `json:"watermark"` // the time up to which the input is complete after the row
+	// Guarded makes an overflow or an invalid date in them a row error, as expr.Node.Guarded does.
+	Guarded bool `json:"guarded,omitempty"`
 }
 
 // clocked reports whether rows use processing time.
@@ -35,9 +37,13 @@ type declared struct {
 func newDeclared(d *Declared, in *schema.Schema) (*declared, error) {
 	out := &declared{program: expr.NewProgram(in), clock: d.clocked()}
 	out.untimed = d.Time.Op == expr.OpConstant && !d.Time.Value.Null && d.Time.Value.Int == 0 && d.Watermark.Op == expr.OpConstant && d.Watermark.Value.Null
+	time, mark := d.Time, d.Watermark
+	if d.Guarded {
+		time, mark = expr.Guard(time), expr.Guard(mark)
+	}
 	var err error
-	if out.time, err = out.program.Add(d.Time); err == nil {
-		out.mark, err = out.program.Add(d.Watermark)
+	if out.time, err = out.program.Add(time); err == nil {
+		out.mark, err = out.program.Add(mark)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot compile the watermark declaration: %w", err)
@@ -68,11 +74,12 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 	}
 	d.program.Load(b, now)
 	at, marks := d.program.Value(d.time), d.program.Value(d.mark)
+	failures := d.failures()
 	o.noteOverdue(s, b, at.Ints)
 	times := b.MakeTimes()
 	d.rows = d.rows[:0]
 	sent, bound := s.Watermark, o.bound(now)
-	if n := b.Len(); n > 0 && b.Sel == nil && at.Valid == nil && marks.Valid == nil {
+	if n := b.Len(); n > 0 && failures == nil && b.Sel == nil && at.Valid == nil && marks.Valid == nil {
 		if latest, ok := onTime(at.Ints[:n], marks.Ints, bound); ok {
 			copy(times, at.Ints)
 			s.advance(covered(latest))
@@ -98,12 +105,12 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 	}
 	for n := range b.Len() {
 		row := int32(b.Row(n))
-		if at.Null(row) {
+		if failure, failed := failures[row]; failed || at.Null(row) {
 			if o.deletesKey(b, int(row)) {
 				times[row], d.rows = batch.NoTime, append(d.rows, row)
 				continue
 			}
-			if err := o.withoutTime(b, int(row)); err != nil {
+			if err := o.withoutDeclaredTime(b, int(row), failure); err != nil {
 				return err
 			}
 			removeKey(row)
@@ -140,6 +147,29 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 		}
 	}
 	return flush()
+}
+
+// failures returns the errors of the rows whose time or watermark could not be computed, or nil. Their values are undefined.
+func (d *declared) failures() (byRow map[int32]string) {
+	for _, f := range d.program.Failed() {
+		if byRow == nil {
+			byRow = map[int32]string{}
+		}
+		byRow[f.Row] = f.Text
+	}
+	return byRow
+}
+
+// withoutDeclaredTime is like withoutTime, but reports the failure of the row's expressions, if any.
+func (o *Operator) withoutDeclaredTime(b *batch.Batch, row int, failure string) error {
+	if failure == "" {
+		return o.withoutTime(b, row)
+	}
+	reason := "cannot compute the event time: " + failure
+	if o.dead == nil {
+		return &native.RowError{Permanent: true, Text: reason}
+	}
+	return o.rejectRow(reason, b, row)
 }
 
 // onTime returns the highest watermark of rows. It reports false if a row is after bound, or if the watermark of an

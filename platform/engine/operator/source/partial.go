@@ -14,25 +14,27 @@ import (
 // partialDecoder decodes a rejected record once for each of Config.Projections. See ADR 151.
 // In an upsert stream, it first deletes the key of the record, because the previous row is outdated.
 type partialDecoder struct {
-	source  connector.Projector
-	schema  *schema.Schema
-	columns [][]string
-	key     []string // nil if a rejected record does not delete its key
+	source      connector.Projector
+	schema      *schema.Schema
+	columns     [][]string
+	key         []string // nil if a rejected record does not delete its key
+	identifying []string
 
 	// These are created for the first rejected record.
-	projections []connector.Projection
-	keyColumns  connector.Projection // can be nil
-	rows        *batch.Builder
-	updating    bool
+	projections  []connector.Projection
+	keyColumns   connector.Projection // can be nil
+	queried, all connector.Projection // without and with Config.Identifying; can be nil
+	rows         *batch.Builder
+	updating     bool
 }
 
 func (o *Operator) newPartialDecoder() *partialDecoder {
 	source, ok := o.source.(connector.Projector)
-	d := &partialDecoder{source: source, schema: o.ctx.Outputs[Rows], columns: o.config.Projections}
+	d := &partialDecoder{source: source, schema: o.ctx.Outputs[Rows], columns: o.config.Projections, identifying: o.config.Identifying}
 	if o.removesOutdated() {
 		d.key = connector.KeyColumns(keyOption(o.config.Options), d.schema)
 	}
-	if !ok || len(d.columns)+len(d.key) == 0 {
+	if !ok || len(d.columns)+len(d.key)+len(d.identifying) == 0 {
 		return nil
 	}
 	return d
@@ -42,6 +44,9 @@ func (d *partialDecoder) open() {
 	d.rows = batch.NewBuilder(d.schema)
 	if columns := projection.Columns(d.schema, d.key); columns != nil {
 		d.keyColumns = d.source.Project(columns)
+	}
+	if len(d.identifying) > 0 {
+		d.openIdentifying()
 	}
 	for _, names := range d.columns {
 		if columns := projection.Columns(d.schema, names); columns != nil {
@@ -74,8 +79,14 @@ func (d *partialDecoder) apply(f *fetched) {
 			d.endRow(valid, row, at)
 		}
 	}
-	for i := range f.Rejected {
-		r := &f.Rejected[i]
+	from, rejected := f.Rejected[0].Record, f.Rejected
+	f.Rejected = nil
+	for _, record := range rejected {
+		if isProjectable(record) && d.appendIdentified(record.Record, copyValid) {
+			continue
+		}
+		f.Rejected = append(f.Rejected, record)
+		r := &f.Rejected[len(f.Rejected)-1]
 		if !isProjectable(*r) {
 			continue
 		}
@@ -95,7 +106,6 @@ func (d *partialDecoder) apply(f *fetched) {
 	if copyValid(nil); valid != nil {
 		valid.Release()
 	}
-	from := &f.Rejected[0].Record
 	f.Batch, f.Traced = d.rows.Finish(from.Topic, from.Partition), nil
 	if !d.updating {
 		f.Batch.Kinds = nil

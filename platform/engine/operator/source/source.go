@@ -79,6 +79,8 @@ type Config struct {
 	// Projections are the sets of columns that the queries read, except for the set of all columns. An invalid record still
 	// reaches the queries whose set is valid.
 	Projections [][]string `json:"projections,omitempty"`
+	// Identifying are the columns that only match a retraction with its row. An invalid value in them is read as NULL.
+	Identifying []string `json:"identifying,omitempty"`
 	// Precisions are the declared precisions of times, where they are below microseconds.
 	Precisions []timeprecision.Limit `json:"precisions,omitempty"`
 	// Until bounds the source by the positions of another pipeline. It can be nil.

@@ -127,10 +127,14 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 	return g.b.aggregateValue(g.b.noteArgument(g.result(text, call, strings.ToLower(fn), t), fn, arg), operand)
 }
 
-// aggregateType is aggfunc.TypeOf, but widens the sum of integers in strict mode.
+// aggregateType is aggfunc.TypeOf, but widens the sum and the variances of integers in strict mode.
 func (b *Binder) aggregateType(fn string, arg sqltype.Type, keyed bool) (sqltype.Type, error) {
-	if fn == "SUM" && arg.Kind.Integer() && b.Options.Strict {
+	switch {
+	case !arg.Kind.Integer() || !b.Options.Strict:
+	case fn == "SUM":
 		arg = sqltype.Of(sqltype.BigInt).Or(arg.Nullable)
+	case aggfunc.IsVariance(fn):
+		arg = sqltype.Of(sqltype.Double).Or(arg.Nullable)
 	}
 	return aggfunc.TypeOf(fn, arg, keyed)
 }

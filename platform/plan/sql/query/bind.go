@@ -120,7 +120,13 @@ func (b *Binder) tryQuery(q *syntax.Query) (r *Relation, err *syntax.Error) {
 	if b.Options.Inner {
 		b.depth++
 	}
-	return b.query(q, nil), nil
+	r = b.query(q, nil)
+	for i := range r.Columns {
+		if c := b.collationOf(r.Columns[i].node()); c != (Collation{}) && !c.literal {
+			r.Columns[i].Collation = &c
+		}
+	}
+	return r, nil
 }
 
 // fail aborts the binding of a query with an error.

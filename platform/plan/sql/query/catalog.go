@@ -32,7 +32,9 @@ type Field struct {
 	Type  sqltype.Type
 	Value *expr.Node // over the names of the physical columns; nil for a physical column
 
-	Collation Collation
+	// NativeType is the type of a string column in its database, if that affects comparisons. Collation is its supported part.
+	NativeType string
+	Collation  Collation
 }
 
 // Function is a user-defined table or scalar function.

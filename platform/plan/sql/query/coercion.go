@@ -46,7 +46,7 @@ func (b *Binder) commonType(at syntax.Node, x, y sqltype.Type) (sqltype.Type, bo
 	coerced := func(t, other sqltype.Type) sqltype.Type {
 		return b.coerce(at, expr.Column("value", t), other, expr.PostgresUnify).Type
 	}
-	return sqltype.Common(coerced(x, y), coerced(y, x))
+	return b.coercion(at).Common(coerced(x, y), coerced(y, x))
 }
 
 // unify converts a value to the result of commonType.

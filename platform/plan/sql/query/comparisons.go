@@ -2,7 +2,10 @@ package query
 
 import (
 	"slices"
+	"strings"
+	"unicode"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
@@ -26,7 +29,9 @@ func (r *Relation) Comparisons() (out []Comparison) {
 			case "<", "<=", ">", ">=", "GREATEST", "LEAST":
 				out = append(out, Comparison{Operands: n.Args, Ordered: true})
 			case "LIKE", "SIMILAR TO", "REGEXP", "REGEXP_REPLACE", "REGEXP_COUNT", "REGEXP_INSTR", "REGEXP_SUBSTR", "POSITION", "LOCATE", "INSTR":
-				out = append(out, Comparison{Operands: n.Args, Search: true})
+				if !searchesSymbols(n) {
+					out = append(out, Comparison{Operands: n.Args, Search: true})
+				}
 			}
 		})
 	}
@@ -85,6 +90,26 @@ func (r *Relation) Comparisons() (out []Comparison) {
 	return slices.DeleteFunc(out, func(c Comparison) bool {
 		return !c.Ordered && !c.Search && slices.ContainsFunc(c.Operands, r.copiesOuterColumn)
 	})
+}
+
+// caselessClass matches the escapes in a regular expression that do not distinguish case or accents.
+var caselessClass = lazyregexp.New(`\\[dDsSwWbBnrt]`)
+
+// searchesSymbols reports whether a search is for a constant without letters, as in POSITION('@' IN email), so that a collation
+// makes no difference.
+func searchesSymbols(call *expr.Node) bool {
+	pattern := call.Args[1]
+	if call.Name == "POSITION" || call.Name == "LOCATE" {
+		pattern = call.Args[0]
+	}
+	if pattern.Op != expr.OpConstant {
+		return false
+	}
+	text := pattern.Value.Text
+	if strings.HasPrefix(call.Name, "REGEXP") {
+		text = caselessClass.ReplaceAllString(text, "")
+	}
+	return !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII || unicode.IsLetter(r) })
 }
 
 // copiesOuterColumn reports whether an operand is a column that decorrelation has added.

@@ -18,6 +18,8 @@ type Column struct {
 	Type sqltype.Type
 	Time bool // a time attribute: watermarks track it
 	Now  bool // the value of PROCTIME()
+	// Collation is set only in the result of Binder.Query, and only for a column that has one.
+	Collation *Collation
 	// ofTable marks a computed column of a table, which is meant to keep the time at which its row arrived.
 	ofTable bool
 	// ofOuterQuery marks a copy of an outer column, which decorrelation compares by bytes whatever its collation is.

@@ -68,7 +68,7 @@ def portable(query: str) -> str:
     """Returns a query that means the same in Flink's dialect and in DuckDB's."""
     tokens = re.findall(r"""'[^']*'|"[^"]*"|--.*|\w+|\s+|.""", query)
     query = "".join(t if t[0] in "'\"" else t.lower() for t in tokens).strip().rstrip(";")  # names are case-sensitive
-    # Flink's AVG and STDDEV of integers are integers. These are the integer columns that the queries average.
+    # The AVG of integers is an integer. These are the integer columns that the queries average.
     integers = r"\w*(?:s_quantity|r_return_quantity|_on_hand|_dep_\w*count|_birth_year|agg[167])"
     query = re.sub(rf"\b(avg|stddev_samp)\(((?:\w+\.)?{integers})\)", r"\1(cast(\2 as double))", query)
     query = re.sub(r"(_date) \+ (\d+)\b", r"\1 + interval '\2' day", query)

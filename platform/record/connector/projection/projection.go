@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -38,13 +39,20 @@ func (l *Layout) Project(columns *schema.Schema) connector.Projection {
 		}
 	}
 	first := columns.Len() - len(metadata)
-	decoder := l.decoder(columns.Fields[:first])
-	if decoder == nil {
+	strict := l.decoder(columns.Fields[:first], l.Options.Lenient)
+	if strict == nil {
 		return nil
 	}
+	lenient := sync.OnceValue(func() format.Decoder { return l.decoder(columns.Fields[:first], true) })
 	rows := batch.NewBuilder(columns)
 	return func(r *connector.Raw) *batch.Batch {
 		record, kinds := format.Record{Key: r.Key, Value: r.Value, TimeMicros: r.TimeMicros, Headers: r.Headers}, []batch.Kind{batch.Insert}
+		decoder := strict
+		if r.Lenient {
+			if decoder = lenient(); decoder == nil {
+				return nil
+			}
+		}
 		var err error
 		changes, updating := decoder.(format.Changes)
 		if updating {
@@ -79,9 +87,9 @@ func (l *Layout) Recover(context.Context, *connector.Raw) error {
 }
 
 // decoder returns nil if the fields cannot be decoded on their own.
-func (l *Layout) decoder(fields []schema.Field) format.Decoder {
+func (l *Layout) decoder(fields []schema.Field, lenient bool) format.Decoder {
 	o := l.Options
-	o.Warn = nil
+	o.Warn, o.Lenient = nil, lenient
 	if l.Format == "csv" && o.Fields == "" && l.Value != nil {
 		o.Fields, o.Header = strings.Join(l.Value.Names(), ";"), cmp.Or(o.Header, csvHeader(l.Value.Names(), o.Delimiter))
 	}

@@ -40,7 +40,8 @@ func timingOf(g *jobgraph.Graph, t *lineage.Tracer, operators []*jobgraph.Operat
 func (p *plan) watermarkChanges(r *result) bool {
 	watermarkOf := func(o *jobgraph.Operator) string {
 		c := cmp.Or(physical.As[source.Config](o), &source.Config{})
-		return lineage.Fingerprint(c.Declared, c.LatenessMs)
+		d := cmp.Or(c.Declared, &source.Declared{})
+		return lineage.Fingerprint(d.Time, d.Watermark, c.LatenessMs)
 	}
 	return len(r.timing) > 0 && slices.ContainsFunc(r.upstream, func(o *jobgraph.Operator) bool {
 		_, old, ok := p.oldGraph.Operator(o.ID)

@@ -25,7 +25,10 @@ import (
 const Kind = "retractions"
 
 // Config is the operator's configuration in a job graph.
-type Config struct{}
+type Config struct {
+	// Digested is the schema of the columns in the digest. Only pipeline files set it, because names identify their state.
+	Digested string `json:"digested,omitempty"`
+}
 
 // Reason is the error of an unmatched retraction.
 const Reason = "the changelog retracts a row that it has not inserted, so it is incomplete, or its before images differ from its rows; " +
@@ -71,7 +74,7 @@ func Plan(c Config, inputs []native.Input, key []string) (native.Plan, error) {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
 	return native.Plan{Config: c, Output: inputs[0].Schema, Key: [][]string{key}, State: []jobgraph.State{
-		{Name: "counts", Kind: "value", Form: "framed", Codec: "bytes"},
+		{Name: "counts", Kind: "value", Form: "framed", Codec: "bytes", Value: c.Digested},
 	}}, nil
 }
 

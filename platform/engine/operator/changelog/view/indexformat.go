@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/platform/record/collation"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
@@ -43,6 +44,8 @@ type Index struct {
 type IndexColumn struct {
 	Name       string `json:"name"`
 	Descending bool   `json:"descending,omitempty"`
+	// Collation is set if the index contains the collation keys of a string column instead of its values.
+	Collation string `json:"collation,omitempty"`
 }
 
 // SortedNull is the encoding of NULL in a sort key. Every other value starts with a greater byte.
@@ -54,7 +57,12 @@ func (c IndexColumn) Append(dst []byte, values *frame.Column) []byte {
 		return append(dst, SortedNull)
 	}
 	from := len(dst)
-	dst = key.AppendColumn(dst, values, 0, key.Inner)
+	if c.Collation == "" {
+		dst = key.AppendColumn(dst, values, 0, key.Inner)
+	} else {
+		order, _ := collation.Find(c.Collation) // the planner has found it
+		dst = key.AppendBytes(dst, order.AppendKey(nil, string(values.BytesAt(0))), key.Inner)
+	}
 	for i := from; c.Descending && i < len(dst); i++ {
 		dst[i] = ^dst[i]
 	}

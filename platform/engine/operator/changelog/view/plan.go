@@ -22,6 +22,8 @@ type Column struct {
 type Config struct {
 	Name    string   `json:"name"`
 	Columns []Column `json:"columns"`
+	// NativeTypes contains, by name, the database types of the string columns that do not compare by bytes. Only readers use them.
+	NativeTypes map[string]string `json:"native_types,omitempty" lineage:"tuning"`
 	// Counted is set if the view has no known key, so equal rows are counted. Otherwise a row replaces the one with the
 	// same key.
 	Counted bool `json:"counted,omitempty"`

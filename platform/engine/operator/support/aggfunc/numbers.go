@@ -54,7 +54,7 @@ func functionOf(c *Call, id byte, at int, in *schema.Schema, changes bool) (func
 		}
 		return sumFloats{at, mean}, nil
 	case "VAR_POP", "VAR_SAMP", "STDDEV_POP", "STDDEV_SAMP":
-		return deviation{column: at, from: t, to: c.Type, sample: c.Fn[len(c.Fn)-1] == 'P' && c.Fn[len(c.Fn)-4:] == "SAMP", root: c.Fn[0] == 'S'}, nil
+		return deviation{column: at, to: c.Type, sample: c.Fn[len(c.Fn)-1] == 'P' && c.Fn[len(c.Fn)-4:] == "SAMP", root: c.Fn[0] == 'S'}, nil
 	case "MIN", "MAX":
 		if c.Quick && !changes && t.Kind.VarLen() {
 			return quickText{[]byte{id}, at, c.Fn == "MAX"}, nil
@@ -194,7 +194,6 @@ var errMerge = errors.New("the accumulators of this aggregate function cannot be
 // deviation is a variance or standard deviation. It stores the count, the sum and the sum of squares.
 type deviation struct {
 	column       int
-	from         schema.Type
 	to           sqltype.Type
 	sample, root bool
 }
@@ -245,10 +244,11 @@ func (d deviation) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnBui
 		spread = exactsum.Spread(acc[valuesBytes:], acc[valuesBytes+exactsum.Bytes:], load(acc))
 	}
 	v := max(spread/by, 0)
-	switch { // in Flink, every step for integers is an integer too
-	case d.from.Kind.Integer() && sum*sum < 1<<53:
+	switch { // in Flink, every step for an integer result is an integer too
+	case !d.to.Kind.Integer():
+	case sum*sum < 1<<53:
 		v = math.Trunc((squares - math.Trunc(sum*sum/n)) / by)
-	case d.from.Kind.Integer():
+	default:
 		v = math.Trunc(math.Ceil(spread) / by)
 	}
 	if d.root {

@@ -56,7 +56,7 @@ var Functions = map[string]Function{
 	"AVG":          {"AVG", "The arithmetic mean, returned in the same type as the argument. The mean of integers is truncated.", meanOf},
 	"MIN":          {"MIN", "The minimum value.", ordered},
 	"MAX":          {"MAX", "The maximum value.", ordered},
-	"VAR_POP":      {"VAR_POP", "The population variance.", meanOf},
+	"VAR_POP":      {"VAR_POP", "The population variance. Variances and standard deviations of integers are DOUBLE values.", meanOf},
 	"VAR_SAMP":     {"VAR_SAMP", "The sample variance.", sampleOf},
 	"STDDEV_POP":   {"STDDEV_POP", "The population standard deviation.", meanOf},
 	"STDDEV_SAMP":  {"STDDEV_SAMP", "The sample standard deviation.", sampleOf},
