@@ -50,6 +50,7 @@ func (r *region) wire(g jobgraph.Region) error {
 		stage := &s.Graph.Stages[i]
 		for task := range stage.Parallelism {
 			if !s.here(task) {
+				r.scope.Partial = true
 				continue
 			}
 			edges, err := w.edges(stage, task)

@@ -199,6 +199,9 @@ func (o *Operator) openReaders(ctx context.Context) error {
 	var opening sync.WaitGroup
 	places := make(chan struct{}, most)
 	for i, s := range o.splits {
+		if c, ok := o.source.(connector.EndedSplitChecker); ok && s.Ended && s.Position != nil {
+			errs[i] = c.CheckEnded(ctx, connector.Split{ID: s.id}, s.Position)
+		}
 		if o.skips(s) {
 			continue
 		}

@@ -71,7 +71,7 @@ func (u Unreachable) Unwrap() error { return u.Err }
 // others.
 func Explain(err error, address string, said func(error) error) error {
 	var known *Fault
-	if err == nil || errors.As(err, &known) || errors.Is(err, context.Canceled) || errors.Is(err, connector.ErrPermanent) {
+	if err == nil || errors.As(err, &known) || errors.Is(err, context.Canceled) || errors.Is(err, connector.ErrPermanent) || errors.Is(err, ErrSnapshotLost) {
 		return err
 	}
 	var away Unreachable
@@ -97,7 +97,7 @@ func Persist(ctx context.Context, log *slog.Logger, what string, try func() erro
 		if err == nil && failed {
 			connector.ReportRetry(ctx, "")
 		}
-		if err == nil || ctx.Err() != nil || connector.CallerOf(ctx).Once || connector.ClassOf(err) != connector.Transient || retry.Expired() {
+		if err == nil || ctx.Err() != nil || !retriable(ctx, err) || retry.Expired() {
 			return err
 		}
 		wait := retry.Next()
@@ -107,6 +107,10 @@ func Persist(ctx context.Context, log *slog.Logger, what string, try func() erro
 			return ctx.Err()
 		}
 	}
+}
+
+func retriable(ctx context.Context, err error) bool {
+	return connector.ClassOf(err) == connector.Transient && !connector.CallerOf(ctx).Once && !errors.Is(err, ErrSnapshotLost)
 }
 
 // ReadRetry tracks the consecutive failures of a reader.
@@ -133,7 +137,7 @@ func (t *ReadRetry) Wait(ctx context.Context, log *slog.Logger, what string, err
 		t.failing, t.retry = true, outagePolicy.Start()
 		log.Warn("failed to read from the database", "of", what, "error", err)
 	}
-	if connector.ClassOf(err) != connector.Transient || connector.CallerOf(ctx).Once || t.retry.Expired() {
+	if !retriable(ctx, err) || t.retry.Expired() {
 		return err
 	}
 	t.told = ctx

@@ -16,8 +16,8 @@ const MaxSplits = 64
 
 // SplitsField is the option for the number of splits.
 var SplitsField = connector.Field{Name: "splits", Also: []string{"scan.partition.num"}, Type: connector.Number, Role: connector.RoleProgress, Default: "1",
-	Doc: "The number of splits that tasks can read in parallel. By default, all tables of a query are read from one snapshot. Except in an ad hoc query of PostgreSQL, " +
-		"several splits can have separate snapshots, so a row that is updated during the scan may be read twice or missed."}
+	Doc: "The number of splits that tasks can read in parallel. In PostgreSQL, they share the query's snapshot, so a pipeline on several workers reads them in one task. " +
+		"In MySQL and SQLite, each split reads its share of the keys separately, so the result can contain part of a transaction."}
 
 // Ordered is a connection that reads a table in key order. Its errors have passed through Explain.
 type Ordered interface {
@@ -46,6 +46,8 @@ type Scan struct {
 	Count int // of splits
 	Link  func() Ordered
 	Time  int64 // of the rows, in microseconds; batch.NoTime: they have none
+	// Resumption is nil if the rows need not be from one snapshot.
+	Resumption *Resumption
 }
 
 // Splits lists the splits. A row's key alone determines its split.
@@ -59,8 +61,8 @@ func (s *Scan) Splits(context.Context) ([]connector.Split, error) {
 
 // scanned is the position after a row.
 type scanned struct {
-	Key  []string `json:"key,omitempty"`
-	Read int64    `json:"read,omitempty"` // rows so far
+	Key []string `json:"key,omitempty"`
+	Progress
 }
 
 // ScannedRows returns the number of rows before a position of a Scan.
@@ -72,20 +74,25 @@ func ScannedRows(p connector.Position) int64 {
 
 // Open starts reading a split.
 func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
-	r := &scanReader{Scan: s, link: s.Link()}
+	r := &scanReader{Scan: s, link: s.Link(), unchecked: after != nil}
 	var of int
 	if _, err := fmt.Sscanf(split.ID, "%d/%d", &r.split, &of); err != nil || r.split < 0 || r.split >= of || of != s.Count {
 		return nil, fmt.Errorf("%w: split %q is not one of the source's %d splits", connector.ErrPermanent, split.ID, s.Count)
 	}
-	if after != nil {
-		if err := json.Unmarshal(after, &r.at); err != nil {
-			return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
-		}
+	if after == nil {
+		r.at.Progress = s.Resumption.Start()
+	} else if err := json.Unmarshal(after, &r.at); err != nil {
+		return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
 	}
 	if err := Persist(ctx, s.Log, "read "+s.Table, func() error { return r.open(ctx) }); err != nil {
 		return nil, fmt.Errorf("%s: %w", s.Table, err)
 	}
 	return r, nil
+}
+
+// CheckEnded implements connector.EndedSplitChecker.
+func (s *Scan) CheckEnded(ctx context.Context, split connector.Split, end connector.Position) error {
+	return s.Resumption.CheckEnded(ctx, s, split, end)
 }
 
 // Close closes the source. Its readers must already be closed.
@@ -100,12 +107,18 @@ type scanReader struct {
 	about   int64
 	key     LastKey
 	trouble ReadRetry
+	// unchecked is set while the rows before the position can be from another snapshot.
+	unchecked bool
 }
 
 func (r *scanReader) open(ctx context.Context) (err error) {
 	rows, about, err := r.link.Open(ctx)
+	after := r.at.Key
+	if r.unchecked && r.Resumption.Rereads(r.at.Progress) {
+		after = nil
+	}
 	if err == nil {
-		err = r.link.Ask(ctx, r.at.Key, r.split, r.Count)
+		err = r.link.Ask(ctx, after, r.split, r.Count)
 	}
 	if err != nil {
 		r.link.Close()
@@ -135,7 +148,11 @@ func (r *scanReader) Next(ctx context.Context) (connector.Fetch, error) {
 		if r.rows == nil {
 			err = r.open(ctx)
 		}
-		if err == nil {
+		if err == nil && r.unchecked {
+			fetch.Skipped, err = r.Resumption.Check(ctx, &r.at.Progress, func(rows int64, seen *Progress) error { return r.reread(ctx, rows, seen) })
+			r.unchecked = err != nil
+		}
+		if err == nil && fetch.Skipped == nil {
 			err = r.next(ctx, &fetch)
 		}
 		if err == nil {
@@ -151,21 +168,22 @@ func (r *scanReader) Next(ctx context.Context) (connector.Fetch, error) {
 			r.rows = nil
 		}
 		r.link.Close()
+		r.unchecked = r.unchecked || r.Resumption.ChecksReconnects()
 		if err := r.trouble.Wait(ctx, r.Log, r.Table, err); err != nil {
 			return connector.Fetch{}, fmt.Errorf("read %s: %w", r.Table, err)
 		}
 	}
 }
 
-func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
+// visit passes the rows of one page to a function, for as long as more returns true.
+func (r *scanReader) visit(ctx context.Context, more func() bool, row func(values [][]byte)) error {
 	if paged, ok := r.link.(PagedOrdered); ok {
 		if err := paged.Fill(ctx); err != nil {
 			return err
 		}
 	}
 	defer r.link.Interrupt(ctx)()
-	read, limit := r.at.Read, fetchsize.From(ctx)
-	for !r.rows.Full(fetch) && !limit.Reached(r.rows.Len()) {
+	for more() {
 		values, key, err := r.link.Next()
 		if connector.AtEnd(err) {
 			break
@@ -173,22 +191,47 @@ func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
 		if err != nil {
 			return err
 		}
-		read++
+		r.key.Note(key, nil)
+		row(values)
+	}
+	return nil
+}
+
+// reread is the argument of Resumption.Check.
+func (r *scanReader) reread(ctx context.Context, rows int64, seen *Progress) error {
+	for before := int64(-1); seen.Read < rows && seen.Read > before; {
+		before = seen.Read
+		if err := r.visit(ctx, func() bool { return seen.Read < rows }, seen.Add); err != nil {
+			return err
+		}
+	}
+	if seen.Read > 0 { // the same values can have another key
+		r.at.Key = r.key.Texts()
+	}
+	return nil
+}
+
+func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
+	at, limit := r.at.Progress, fetchsize.From(ctx)
+	err := r.visit(ctx, func() bool { return !r.rows.Full(fetch) && !limit.Reached(r.rows.Len()) }, func(values [][]byte) {
+		at.Add(values)
 		for _, v := range values {
 			fetch.Bytes += len(v)
 		}
-		r.key.Note(key, nil)
 		if err := r.rows.Row(values); err != nil {
-			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, uint64(read), fmt.Sprintf("%s, row with key %s", r.rows.Origin, r.key.Texts()), err))
-			continue
+			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, uint64(at.Read), fmt.Sprintf("%s, row with key %s", r.rows.Origin, r.key.Texts()), err))
+		} else {
+			r.rows.EndRead(r.Time, uint64(at.Read), 0)
 		}
-		r.rows.EndRead(r.Time, uint64(read), 0)
+	})
+	if err != nil {
+		return err
 	}
-	if read == r.at.Read {
+	if at.Read == r.at.Read {
 		return io.EOF
 	}
-	r.at = scanned{Key: r.key.Texts(), Read: read}
-	fetch.Lag = uint64(max(r.about/int64(r.Count)-read, 0))
+	r.at = scanned{r.key.Texts(), at}
+	fetch.Lag = uint64(max(r.about/int64(r.Count)-at.Read, 0))
 	if r.rows.Len() > 0 {
 		fetch.Batch = r.rows.Finish(r.rows.Origin, int32(r.split))
 	}

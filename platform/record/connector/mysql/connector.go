@@ -87,7 +87,7 @@ var scanSpec = connector.Spec{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleProgress, Public: true, Doc: "The columns that uniquely identify a row, separated by semicolons. Required for a view or a table without a primary " +
 			"key. In SQL, declare a PRIMARY KEY instead."},
-		database.SplitsField, database.ExactFloatsField, TimeZoneField,
+		database.SplitsField, database.OnChangeField, database.ExactFloatsField, TimeZoneField,
 	}, connector.LookupFields, []connector.Field{database.DriverField}),
 }
 
@@ -96,6 +96,7 @@ func scanConfig(v connector.Values, rows *schema.Schema) (cfg ScanConfig, err er
 		return cfg, err
 	}
 	cfg.Schema, cfg.Table, cfg.Key, cfg.Splits = rows, Name(v.Text("table")), connector.KeyColumns(v.Text("key"), rows), int(v.Number("splits"))
+	cfg.OnChange = connector.LostPolicy(v.Text(database.OnChangeField.Name))
 	cfg.ExactFloats = v.Flag(database.ExactFloatsField.Name)
 	switch {
 	case cfg.Table.Check() != nil:

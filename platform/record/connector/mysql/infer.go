@@ -32,7 +32,7 @@ func describer(spec connector.Spec) func(context.Context, connector.Env, connect
 		}
 		server.Use(env)
 		d, err := server.infer(ctx, Name(v.Text("table")))
-		if spec.Has("on_data_lost") { // only a CDC source outlives changes to the table
+		if spec.Has("start") { // only a CDC source outlives changes to the table
 			database.ProtectFloats(&d, v, schema.Bool)
 		}
 		return d, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/valuerange"
 )
@@ -24,6 +25,8 @@ type ScanConfig struct {
 	Ranges []valuerange.Range // the values that the query accepts
 	// ExactFloats is the value of database.ExactFloatsField.
 	ExactFloats bool
+	// OnChange is the value of database.OnChangeField.
+	OnChange connector.LostPolicy
 	// failOnOverflow is set for the snapshot of a source with database.FailOnOverflowField.
 	failOnOverflow bool
 	upsertKey      []string        // of a CDC source
@@ -33,7 +36,13 @@ type ScanConfig struct {
 
 // NewScan returns a source that connects when a split is opened.
 func NewScan(cfg ScanConfig) *database.Scan {
-	return &database.Scan{Table: "table " + string(cfg.Table), Log: cfg.Server.Log, Count: cfg.Splits, Time: batch.NoTime,
+	var group *database.ScanGroup
+	if cfg.shared != nil {
+		group = cfg.shared.group
+	}
+	name := "table " + string(cfg.Table)
+	return &database.Scan{Table: name, Log: cfg.Server.Log, Count: cfg.Splits, Time: batch.NoTime,
+		Resumption: database.NewResumption(name, cfg.OnChange, group, cfg.Schema.Names(), cfg.Key, cfg.Ranges, cfg.Server.Zone),
 		Link: func() database.Ordered {
 			if cfg.shared != nil {
 				return &sharedScan{ordered: ordered{cfg: &cfg}}

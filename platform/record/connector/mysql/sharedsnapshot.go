@@ -27,6 +27,8 @@ const (
 
 // sharedSnapshot is the transaction of all scans of one user on one server.
 type sharedSnapshot struct {
+	group *database.ScanGroup
+
 	turn chan struct{} // full while a scan uses the next two fields
 	conn *conn
 	lost bool // a transaction has ended
@@ -43,7 +45,7 @@ func (s *restrictedScan) ShareSnapshot(caller connector.Caller) {
 	}
 	type key struct{ address, user, password string }
 	server := &s.cfg.Server
-	s.cfg.shared = caller.Scope.Share(key{server.Address(), server.User, server.Password}, &sharedSnapshot{turn: make(chan struct{}, 1)}).(*sharedSnapshot)
+	s.cfg.shared = caller.Scope.Share(key{server.Address(), server.User, server.Password}, &sharedSnapshot{group: database.NewScanGroup(), turn: make(chan struct{}, 1)}).(*sharedSnapshot)
 	s.cfg.adHoc = caller.AdHoc
 	s.Scan = NewScan(s.cfg)
 }
@@ -159,6 +161,9 @@ func (s *sharedScan) takeTurn(ctx context.Context) error {
 	}
 	if shared.lost && s.cfg.adHoc {
 		return database.Permanent(nil, "the query has lost its snapshot of the database; run it again")
+	}
+	if shared.lost {
+		return database.ErrSnapshotLost
 	}
 	if shared.conn == nil {
 		c, err := server.connect(ctx)

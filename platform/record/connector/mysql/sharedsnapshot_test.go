@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
@@ -45,10 +46,17 @@ func TestTheScansOfAQueryShareASnapshot(t *testing.T) {
 	finish(first, seen, rows, "old")
 
 	scope.Close()
-	late := open(b, true)
-	if _, err := late.Reader.Next(late.Ctx); !errors.Is(err, connector.ErrPermanent) {
-		t.Errorf("an ad hoc query continued without its snapshot: %v", err)
+	for adHoc, want := range map[bool]error{true: connector.ErrPermanent, false: database.ErrSnapshotLost} {
+		late := open(b, adHoc)
+		if _, err := late.Reader.Next(late.Ctx); !errors.Is(err, want) {
+			t.Errorf("a query without its snapshot returned %v, want %v", err, want)
+		}
 	}
-	finish(open(b, false), nil, wideRows, "new")
 	scope.Close()
+}
+
+func TestAResumedScanReturnsOneSnapshot(t *testing.T) {
+	databasetest.ResumedScans(t, mysqltest.Shared(t), func(table string, onChange connector.LostPolicy) databasetest.SharingScan {
+		return &restrictedScan{cfg: ScanConfig{Server: server(t), Table: Name(table), Schema: databasetest.Schema, Splits: 1, Key: []string{"n"}, OnChange: onChange}}
+	})
 }

@@ -69,7 +69,7 @@ var scanSpec = connector.Spec{
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
 		{Name: "key", Type: connector.Text, Role: connector.RoleProgress, Public: true, Doc: "The key columns of a view, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
-		database.SplitsField, database.ExactFloatsField, readExactNumbers,
+		database.SplitsField, database.OnChangeField, database.ExactFloatsField, readExactNumbers,
 	}, connector.LookupFields, []connector.Field{database.DriverField}),
 }
 
@@ -78,6 +78,7 @@ func scanConfig(v connector.Values, rows *schema.Schema) (cfg ScanConfig, err er
 		return cfg, err
 	}
 	cfg.Schema, cfg.Table, cfg.Key, cfg.Splits = rows, Name(v.Text("table")), connector.KeyColumns(v.Text("key"), rows), int(v.Number("splits"))
+	cfg.OnChange = connector.LostPolicy(v.Text(database.OnChangeField.Name))
 	cfg.ExactFloats = v.Flag(database.ExactFloatsField.Name)
 	cfg.ExactNumbers = v.Flag(readExactNumbers.Name)
 	switch {

@@ -32,6 +32,8 @@ type ScanConfig struct {
 	ExactFloats bool
 	// ExactNumbers is the value of readExactNumbers.
 	ExactNumbers bool
+	// OnChange is the value of database.OnChangeField.
+	OnChange connector.LostPolicy
 }
 
 // stripePages is the number of consecutive table pages that each split reads in turn. A split's stripes depend only on its number, so all
@@ -40,9 +42,10 @@ const stripePages = 1024
 
 // Scan reads a table once.
 type Scan struct {
-	cfg    ScanConfig
-	shared *sharedSnapshot // nil if each reader has its own
-	adHoc  bool            // see connector.Caller
+	cfg     ScanConfig
+	shared  *sharedSnapshot // nil if each reader has its own
+	adHoc   bool            // see connector.Caller
+	oneTask bool            // see Assign
 }
 
 // NewScan returns a source that connects when a split is opened.
@@ -62,21 +65,21 @@ type scanned struct {
 	Page int64    `json:"page"`
 	Row  int64    `json:"row"`
 	Key  []string `json:"key,omitempty"`
-	Read int64    `json:"read,omitempty"` // rows so far
+	database.Progress
 }
 
 // Open starts reading a split.
 func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
-	r := &scanReader{Scan: s, resumed: after != nil}
+	r := &scanReader{Scan: s, resumption: s.resumption(), resumed: after != nil, unchecked: after != nil}
 	var of int64
 	if _, err := fmt.Sscanf(split.ID, "%d/%d", &r.split, &of); err != nil || r.split < 0 || r.split >= of || of != int64(s.cfg.Splits) {
 		return nil, fmt.Errorf("%w: split %q is not one of the source's %d splits", connector.ErrPermanent, split.ID, s.cfg.Splits)
 	}
 	r.at.Page = r.split * stripePages
-	if after != nil {
-		if err := json.Unmarshal(after, &r.at); err != nil {
-			return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
-		}
+	if after == nil {
+		r.at.Progress = r.resumption.Start()
+	} else if err := json.Unmarshal(after, &r.at); err != nil {
+		return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
 	}
 	if err := s.cfg.Server.persist(ctx, "read table "+string(s.cfg.Table), func() error { return r.open(ctx) }); err != nil {
 		return nil, fmt.Errorf("table %s: %w", s.cfg.Table, err)
@@ -101,6 +104,9 @@ type scanReader struct {
 	order, after string
 	failing      time.Time
 	resumed      bool // after a restart or a lost connection
+
+	resumption *database.Resumption
+	unchecked  bool // the rows before the position can be from another snapshot
 }
 
 // open connects and reads the table's current definition.
@@ -110,7 +116,7 @@ func (r *scanReader) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = r.shared.begin(ctx, c, r.adHoc || !r.resumed)
+	err = r.shared.begin(ctx, c, r.resumed && !r.adHoc)
 	if r.resumed = true; err == nil {
 		r.table, err = server.describe(ctx, c, r.cfg.Table)
 	}
@@ -175,8 +181,17 @@ func (r *scanReader) Next(ctx context.Context) (connector.Fetch, error) {
 			return connector.Fetch{}, err
 		}
 		var fetch connector.Fetch
+		var err error
 		was := r.at
-		err := r.next(ctx, &fetch)
+		if r.unchecked {
+			fetch.Skipped, err = r.resumption.Check(ctx, &r.at.Progress, func(rows int64, seen *database.Progress) error { return r.reread(ctx, rows, seen) })
+			if err == nil {
+				r.unchecked, was = false, r.at
+			}
+		}
+		if err == nil && fetch.Skipped == nil {
+			err = r.next(ctx, &fetch)
+		}
 		if err == nil {
 			r.failing = time.Time{}
 			fetch.After, fetch.Unordered = r.Position(), true
@@ -186,13 +201,13 @@ func (r *scanReader) Next(ctx context.Context) (connector.Fetch, error) {
 			return fetch, err
 		}
 		r.rows.Reset()
-		r.at = was
+		r.at, r.unchecked = was, r.unchecked || r.resumption.ChecksReconnects()
 		_ = r.Close()
 		if r.failing.IsZero() {
 			r.failing = time.Now()
 		}
 		err = r.cfg.Server.explain(err)
-		if ctx.Err() != nil || errors.Is(err, connector.ErrPermanent) || time.Since(r.failing) > database.Patience {
+		if ctx.Err() != nil || errors.Is(err, connector.ErrPermanent) || errors.Is(err, database.ErrSnapshotLost) || time.Since(r.failing) > database.Patience {
 			return connector.Fetch{}, errors.Join(ctx.Err(), fmt.Errorf("cannot read table %s: %w", r.cfg.Table, err))
 		}
 		if err := r.cfg.Server.persist(ctx, "read table "+string(r.cfg.Table), func() error { return r.open(ctx) }); err != nil {
@@ -201,17 +216,55 @@ func (r *scanReader) Next(ctx context.Context) (connector.Fetch, error) {
 	}
 }
 
+// reread is the argument of database.Resumption.Check.
+func (r *scanReader) reread(ctx context.Context, rows int64, seen *database.Progress) error {
+	r.at.Page, r.at.Row, r.at.Key = r.split*stripePages, 0, nil
+	more := func() bool { return seen.Read < rows }
+	for more() {
+		if err := r.visit(ctx, more, func(values [][]byte, _ []byte) { seen.Add(values) }); connector.AtEnd(err) {
+			break
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
+	limit := fetchsize.From(ctx)
+	err := r.visit(ctx, func() bool { return !limit.Reached(r.rows.Len()) && !r.rows.Full(fetch) }, func(values [][]byte, location []byte) {
+		r.at.Add(values)
+		r.read++
+		for _, v := range values {
+			fetch.Bytes += len(v)
+		}
+		if err := r.rows.Row(values); err != nil {
+			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, uint64(r.read), fmt.Sprintf("%s, row %s", r.table.name, location), err))
+		} else {
+			r.rows.EndRead(batch.NoTime, uint64(r.read), 0)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	fetch.Lag = uint64(max(r.table.rows/int64(r.cfg.Splits)-r.at.Read, 0))
+	if r.rows.Len() > 0 {
+		fetch.Batch = r.rows.Finish(r.rows.Origin, int32(r.split))
+	}
+	return nil
+}
+
+// visit passes at least one row to a function, and further rows of its stripe while more returns true. It returns io.EOF if
+// no row is left.
+func (r *scanReader) visit(ctx context.Context, more func() bool, row func(values [][]byte, location []byte)) error {
 	socket := r.conn.Conn() // the field may be nil by the time that it is interrupted
 	defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) })()
 	for {
 		if r.page == nil && !r.ask() {
 			return io.EOF
 		}
-		read := r.read
-		r.take(fetch, fetchsize.From(ctx))
-		if r.read > read {
-			break
+		if r.take(more, row) {
+			return nil
 		}
 		if _, err := r.page.Close(); err != nil {
 			return err
@@ -223,11 +276,6 @@ func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
 		r.at.Page = (r.at.Page/stripePages + int64(r.cfg.Splits)) * stripePages
 		r.at.Row = 0
 	}
-	fetch.Lag = uint64(max(r.table.rows/int64(r.cfg.Splits)-r.at.Read, 0))
-	if r.rows.Len() > 0 {
-		fetch.Batch = r.rows.Finish(r.rows.Origin, int32(r.split))
-	}
-	return nil
 }
 
 // ask queries the rest of a stripe. It returns false if no stripes are left.
@@ -266,35 +314,27 @@ func (r *scanReader) ask() bool {
 	return true
 }
 
-// take reads rows from the running query.
-func (r *scanReader) take(fetch *connector.Fetch, limit *fetchsize.Limit) {
+// take reads rows from the running query, and reports whether there were any.
+func (r *scanReader) take(more func() bool, row func(values [][]byte, location []byte)) (found bool) {
 	width := len(r.rows.Columns)
 	var place [16]byte
 	at := place[:0]
-	for !limit.Reached(r.rows.Len()) && r.rows.Len() < database.MaxBatchRows && len(fetch.Rejected) < database.MaxBatchRows && fetch.Bytes < database.MaxBatchBytes && r.page.NextRow() {
-		r.read++
-		r.at.Read++
+	for more() && r.page.NextRow() {
+		found = true
 		values := r.page.Values()
 		at = append(at[:0], values[width]...)
 		if !r.paged() {
 			r.key.Note(values[width+1:], nil)
 		}
-		values = values[:width]
-		for _, v := range values {
-			fetch.Bytes += len(v)
-		}
-		if err := r.rows.Row(values); err != nil {
-			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, uint64(r.read), fmt.Sprintf("%s, row %s", r.table.name, at), err))
-			continue
-		}
-		r.rows.EndRead(batch.NoTime, uint64(r.read), 0)
+		row(values[:width], at)
 	}
 	if len(at) > 0 {
 		r.at.Page, r.at.Row = tid(at)
 	}
-	if !r.paged() && r.key != nil {
+	if !r.paged() && found {
 		r.at.Key = r.key.Texts()
 	}
+	return found
 }
 
 // tid parses (7,12): a page and a row within it.

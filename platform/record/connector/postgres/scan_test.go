@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
@@ -106,5 +107,23 @@ func TestTheScansOfAQueryShareASnapshot(t *testing.T) {
 			t.Errorf("a scan started without the snapshot: %v", err)
 		}
 	}
-	read(2, start)
+	if _, err := scan(false).Open(t.Context(), connector.Split{ID: "0/1"}, start); !errors.Is(err, database.ErrSnapshotLost) || errors.Is(err, connector.ErrPermanent) {
+		t.Errorf("a resumed scan without the snapshot returned %v, want an error that restarts the job", err)
+	}
+}
+
+func TestAResumedScanReturnsOneSnapshot(t *testing.T) {
+	databasetest.ResumedScans(t, postgrestest.Shared(t), func(table string, onChange connector.LostPolicy) databasetest.SharingScan {
+		return NewScan(ScanConfig{Server: server(t), Table: Name(table), Schema: databasetest.Schema, Splits: 1, Key: []string{"n"}, OnChange: onChange})
+	})
+}
+
+func TestSplitsStayInTheProcessOfTheirSnapshot(t *testing.T) {
+	for partial, want := range map[bool]int{false: 2, true: 0} {
+		scan := NewScan(ScanConfig{Splits: 8})
+		scan.ShareSnapshot(connector.Caller{Scope: &connector.Scope{Partial: partial}})
+		if got := scan.Assign(connector.Split{ID: "5/8"}, 3); got != want {
+			t.Errorf("tasks in other processes: %t; got task %d, want %d", partial, got, want)
+		}
+	}
 }

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -13,6 +14,8 @@ import (
 
 // sharedSnapshot is the snapshot that the first scan of a query exports, and that the others import.
 type sharedSnapshot struct {
+	group *database.ScanGroup
+
 	mu       sync.Mutex
 	name     string
 	exporter *pgconn.PgConn
@@ -22,11 +25,41 @@ type sharedSnapshot struct {
 // ShareSnapshot implements database.SnapshotSharer.
 func (s *Scan) ShareSnapshot(caller connector.Caller) {
 	type key struct{ address, database string }
-	s.shared, s.adHoc = caller.Scope.Share(key{s.cfg.Server.Address(), s.cfg.Server.Database}, &sharedSnapshot{}).(*sharedSnapshot), caller.AdHoc
+	s.shared, s.adHoc = caller.Scope.Share(key{s.cfg.Server.Address(), s.cfg.Server.Database}, &sharedSnapshot{group: database.NewScanGroup()}).(*sharedSnapshot), caller.AdHoc
+	s.oneTask = caller.Scope.Partial
 }
 
-// begin opens the transaction of a scan. If the snapshot cannot be imported and is not required, the scan takes its own.
-func (s *sharedSnapshot) begin(ctx context.Context, c *pgconn.PgConn, required bool) error {
+// Assign implements connector.SplitAssigner. An update can move a row to another split, so all splits require the same snapshot,
+// which only the tasks of one process can share.
+func (s *Scan) Assign(split connector.Split, parallelism int) (task int) {
+	if !s.oneTask {
+		_, _ = fmt.Sscanf(split.ID, "%d/", &task) // Open reports an invalid ID
+	}
+	return task % parallelism
+}
+
+// Restore implements connector.SplitAssigner.
+func (*Scan) Restore([]string) {}
+
+// Excludes implements connector.SplitAssigner.
+func (*Scan) Excludes(string) bool { return false }
+
+// resumption returns the check of a scan that continues in a new snapshot.
+func (s *Scan) resumption() *database.Resumption {
+	var group *database.ScanGroup
+	if s.shared != nil {
+		group = s.shared.group
+	}
+	return database.NewResumption("table "+string(s.cfg.Table), s.cfg.OnChange, group, s.cfg.Schema.Names(), s.cfg.Key, s.cfg.Ranges)
+}
+
+// CheckEnded implements connector.EndedSplitChecker.
+func (s *Scan) CheckEnded(ctx context.Context, split connector.Split, end connector.Position) error {
+	return s.resumption().CheckEnded(ctx, s, split, end)
+}
+
+// begin opens the transaction of a scan. restarts is set if a restart of the job can replace a lost snapshot.
+func (s *sharedSnapshot) begin(ctx context.Context, c *pgconn.PgConn, restarts bool) error {
 	if s == nil {
 		return run(ctx, c, beginRead(""))
 	}
@@ -36,7 +69,9 @@ func (s *sharedSnapshot) begin(ctx context.Context, c *pgconn.PgConn, required b
 	}
 	switch {
 	case c.IsClosed():
-	case !first && required && (name == "" || err != nil):
+	case !first && restarts && (name == "" || err != nil):
+		return database.ErrSnapshotLost
+	case !first && (name == "" || err != nil):
 		return database.Permanent(err, "the tables of the query cannot be read from one snapshot, because its connection was lost or the server cannot share it; "+
 			"run the query again, and connect to one server instead of a load balancer")
 	case err != nil:
