@@ -325,6 +325,15 @@ type TableIdentifier interface {
 	ReplacementWarning(earlier string) string
 }
 
+// TablePinner is a Sink whose table name can later refer to an unrelated table, as through a search path.
+type TablePinner interface {
+	// TableID identifies the table that has received the sink's rows. It is empty if that is not known yet.
+	TableID() string
+	// PinTable is called with the TableID of a checkpoint before anything is published. If the name refers to another table,
+	// PinTable or the next publication fails.
+	PinTable(earlier string) error
+}
+
 // Finisher is a Writer that keeps output back until it is worth a file. Finish
 // says that no more rows will come, so the next Prepare gives everything.
 type Finisher interface {

@@ -186,7 +186,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	o.progress = newProgress(ctx, &o.config)
 	o.declareInterval()
-	o.restoreTableID()
+	if err := o.restoreTableID(); err != nil {
+		return err
+	}
 	if o.lastBarrier = ctx.RestoredFrom; ctx.OutputStore != nil {
 		o.lastID = ctx.OutputStore.LastUsedID()
 	}

@@ -12,18 +12,25 @@ import (
 // kindTableID is the kind of the item that identifies the table which has received the sink's earlier rows.
 const kindTableID = "table-id"
 
-func (o *Operator) restoreTableID() {
+func (o *Operator) restoreTableID() error {
 	for _, item := range o.ctx.Restored {
 		if item.Kind == kindTableID && len(item.Data) == 1 {
 			o.tableID = string(item.Data[0])
 		}
 	}
+	if s, ok := o.sink.(connector.TablePinner); ok {
+		return s.PinTable(o.tableID)
+	}
 	o.checkTableID()
+	return nil
 }
 
-// checkTableID warns if the sink no longer writes to its first table, and returns the item that identifies that table. This
-// is not an error, because a backfill from CDC sources requires a running pipeline.
+// checkTableID warns if the sink no longer writes to its first table, and returns the item that identifies that table.
 func (o *Operator) checkTableID() []snapshot.Item {
+	if s, ok := o.sink.(connector.TablePinner); ok {
+		o.tableID = s.TableID()
+		return o.tableIDItems()
+	}
 	w, ok := cmp.Or(o.direct, o.writer).(connector.TableIdentifier)
 	if !ok {
 		return nil
@@ -40,6 +47,13 @@ func (o *Operator) checkTableID() []snapshot.Item {
 		o.tableID = current
 	} else if o.ctx.Meter.Problem.CompareAndSwap(nil, &operator.Problem{Text: warning, Micros: o.ctx.Clock()}) {
 		o.ctx.Log.Warn(warning)
+	}
+	return o.tableIDItems()
+}
+
+func (o *Operator) tableIDItems() []snapshot.Item {
+	if o.tableID == "" {
+		return nil
 	}
 	return []snapshot.Item{{Kind: kindTableID, Key: strconv.Itoa(o.ctx.Task), Data: [][]byte{[]byte(o.tableID)}}}
 }

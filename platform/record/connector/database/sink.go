@@ -65,7 +65,8 @@ type SinkConfig struct {
 	ConflictTimeout time.Duration // see ConflictTimeoutField
 	RoundedColumns  []string      // see RoundedColumnsField
 	Log             *slog.Logger
-	Link            func() Link // returns a new, unopened link
+	Link            func() Link           // returns a new, unopened link
+	Pin             connector.TablePinner // nil if a name always refers to the same table
 	// NewValidator can be nil. Its result rejects a row before the row becomes part of a checkpoint.
 	NewValidator func() func(b *batch.Batch, row int) error
 }
@@ -124,6 +125,22 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 }
 
 func (s *Sink) target() target { return target{Link: s.cfg.Link(), rows: s.cfg.Schema} }
+
+// TableID implements connector.TablePinner.
+func (s *Sink) TableID() string {
+	if s.cfg.Pin == nil {
+		return ""
+	}
+	return s.cfg.Pin.TableID()
+}
+
+// PinTable implements connector.TablePinner.
+func (s *Sink) PinTable(earlier string) error {
+	if s.cfg.Pin == nil {
+		return nil
+	}
+	return s.cfg.Pin.PinTable(earlier)
+}
 
 // Open starts a writer.
 func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {

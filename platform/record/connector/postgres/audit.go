@@ -15,8 +15,7 @@ import (
 // useTable checks that the WAL reports the changes of a table, and plans how its rows are read.
 func (r *tableReader) useTable(t *table) error {
 	if old := r.at.Catalog; old != nil && t.oid != r.at.Table && old.Requested == t.requested && old.Resolved != t.name {
-		return database.Permanent(nil, "the name %s now refers to table %s instead of %s; rename that table or restore the user's search path, or qualify the name with a schema",
-			t.requested, t.name, old.Resolved)
+		return shadowedName(t.requested, t.name, old.Resolved)
 	}
 	if t.inherited {
 		return database.Permanent(nil, "table %s has child tables (INHERITS), and changes to child tables are not published under the parent table; use declarative partitioning, or read only tables that have no child tables", t.name)

@@ -39,7 +39,15 @@ func (l *link) describe(ctx context.Context, c *pgconn.PgConn) (*table, error) {
 			return nil, err
 		}
 	}
-	return l.cfg.Server.describe(ctx, c, l.cfg.Table)
+	return l.lookUp(ctx, c)
+}
+
+func (l *link) lookUp(ctx context.Context, c *pgconn.PgConn) (*table, error) {
+	t, err := l.cfg.Server.describe(ctx, c, l.cfg.Table)
+	if err != nil {
+		return nil, err
+	}
+	return t, l.pin.observe(t)
 }
 
 func (l *link) createTable(ctx context.Context, c *pgconn.PgConn) error {

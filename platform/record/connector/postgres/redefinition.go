@@ -39,7 +39,7 @@ func (s *statements) checkRedefinition(err error) error {
 // replan plans outdated statements again.
 func (s *statements) replan(ctx context.Context) error {
 	l := s.link
-	t, err := l.cfg.Server.describe(ctx, l.conn, l.cfg.Table)
+	t, err := l.lookUp(ctx, l.conn)
 	if err != nil {
 		return err
 	}

@@ -39,8 +39,9 @@ func NewSink(cfg SinkConfig) (*database.Sink, error) {
 	if err = errors.Join(err, cfg.Table.Check()); err != nil {
 		return nil, err
 	}
-	return database.NewSink(database.SinkConfig{Table: "table " + string(cfg.Table), Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Grouped: cfg.Grouped, Log: cfg.Server.Log,
-		RoundedColumns: cfg.RoundedColumns, ConflictTimeout: cfg.ConflictTimeout, CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg, marks: marks} }})
+	pin := new(tablePin)
+	return database.NewSink(database.SinkConfig{Table: "table " + string(cfg.Table), Pin: pin, Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Grouped: cfg.Grouped, Log: cfg.Server.Log,
+		RoundedColumns: cfg.RoundedColumns, ConflictTimeout: cfg.ConflictTimeout, CheckpointTable: string(cfg.Marks), Link: func() database.Link { return &link{linkConn: &linkConn{}, cfg: &cfg, marks: marks, pin: pin} }})
 }
 
 // link is a connection of a sink.
@@ -49,6 +50,7 @@ type link struct {
 	cfg   *SinkConfig
 	marks string // quoted
 	table *table
+	pin   *tablePin // nil in a mirror
 	// mirrors is set for a table of a mirror, whose input can have generated columns, and deletes without a key.
 	mirrors bool
 }
