@@ -22,9 +22,9 @@ func TestAKeyedIcebergSinkRecognizesItsTable(t *testing.T) {
 INSERT INTO l SELECT k, COUNT(*) FROM events WHERE k > %d GROUP BY k;`, path, above)
 	}
 	keys := "CREATE TABLE l (k BIGINT) WITH ('connector' = 'iceberg', 'path' = '" + dir + "'); SELECT k FROM l"
-	warned := func() bool {
+	reports := func(text string) bool {
 		got, err := e.pipelines.GetPipeline(e.ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Name: "p"}))
-		return err == nil && strings.Contains(got.Msg.String(), "may lack earlier rows")
+		return err == nil && strings.Contains(got.Msg.String(), text)
 	}
 	e.publish("events", 1, `{"k":1,"v":5}`)
 	e.publish("events", 2, `{"k":2,"v":5}`)
@@ -42,10 +42,10 @@ INSERT INTO l SELECT k, COUNT(*) FROM events WHERE k > %d GROUP BY k;`, path, ab
 	if _, err := e.pipelines.ResumePipeline(e.ctx, connect.NewRequest(&weirv1.ResumePipelineRequest{Name: "p"})); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the status reports the new table", warned)
+	eventually(t, "the pipeline fails because of the new table", func() bool { return reports("the table was dropped or replaced") })
 	e.mustApply(respelled, nil)
 	e.until(keys, []string{"[2]"})
-	if warned() {
+	if reports("earlier rows") {
 		t.Error("the warning outlasts the backfill")
 	}
 	if moved := e.mustApply(&weirv1.ApplyPipelineRequest{File: script(dir+"2", 1), Backfill: true}, nil); !strings.Contains(moved.String(), "has a new destination") {

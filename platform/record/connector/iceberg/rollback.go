@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// markDetail identifies the table of a connector.Mark. A table that was dropped and created again has not been rolled back.
+// markDetail identifies the table of a connector.Mark.
 func markDetail(m *metadata) json.RawMessage { return strconv.AppendQuote(nil, m.uuid) }
 
 // CheckMarks implements connector.RollbackDetector.
@@ -38,8 +38,12 @@ func (s *Sink) compareMarks(m *metadata, marks []connector.Mark) error {
 	for _, expected := range marks {
 		found, _ := readMark(m.Properties(), expected.Writer)
 		expired := found == 0 && time.Since(expected.Time) > markFor-48*time.Hour // the property has only the date
-		if found < expected.Checkpoint && !expired && string(expected.Detail) == string(markDetail(m)) {
-			return expected.Lost(s.name, found)
+		replaced := string(expected.Detail) != string(markDetail(m))
+		// Dropping an append-only table discards its history on purpose, but a keyed table must equal the query's result.
+		if found < expected.Checkpoint && (replaced && len(s.cfg.Key) > 0 || !replaced && !expired) {
+			lost := expected.Lost(s.name, found)
+			lost.Replaced = replaced
+			return lost
 		}
 	}
 	return nil
