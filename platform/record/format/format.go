@@ -202,7 +202,7 @@ type Options struct {
 	Schema string
 	// Message names one of the messages that the schema has.
 	Message string
-	// CheckNames makes decoders reject a record that has a missing column under a similar name, or its columns only in an envelope.
+	// CheckNames makes decoders reject a record that has a missing column under a similar name, in an envelope or in an unused CSV field.
 	CheckNames bool `json:",omitempty"`
 	// ExactNumbers makes the JSON, Avro and Parquet decoders reject an integer that a floating-point column would round.
 	ExactNumbers bool `json:",omitempty"`

@@ -201,7 +201,7 @@ func TestOrderedNamesResumeAfterANameThatIsNotUTF8(t *testing.T) {
 	}
 }
 
-func TestALinkThatLeavesAWatchedDirectoryCausesAWarning(t *testing.T) {
+func TestALinkThatLeavesAWatchedDirectoryIsReported(t *testing.T) {
 	for _, c := range []struct {
 		target, pattern string
 		warns           bool
@@ -211,9 +211,14 @@ func TestALinkThatLeavesAWatchedDirectoryCausesAWarning(t *testing.T) {
 			t.Fatal(err)
 		}
 		write(t, filepath.Join(dir, "day", "a.json"), jsonLines(0, 1))
-		f := databasetest.Follow(t, sourceOf(t, "json", SourceConfig{Path: dir + c.pattern, Watch: time.Millisecond}), nil)
+		f := databasetest.Follow(t, sourceOf(t, "json", SourceConfig{Path: dir + c.pattern, Watch: time.Millisecond, SkipLoss: true}), nil)
 		if f.Take(1); strings.Contains(f.Warning, "latest is a symbolic link") != c.warns {
 			t.Errorf("%+v: got the warning %q", c, f.Warning)
+		}
+		f = databasetest.Follow(t, sourceOf(t, "json", SourceConfig{Path: dir + c.pattern, Watch: time.Millisecond}), nil)
+		fetch, err := f.Next(f.Ctx)
+		if databasetest.Changes(fetch.Batch); errors.As(err, new(*connector.DataLost)) != c.warns {
+			t.Errorf("%+v: got the error %v", c, err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 // extent describes the part of a local file that a lane has read. A size of 0 means that the file is not checked.
 type extent struct {
 	size int64
-	// fingerprint is a hash of both ends of the part. It is 0 if reading cannot continue after the part.
+	// fingerprint is a hash of both ends of the part, or 0 if it is unknown. It is odd if reading can continue after the part.
 	fingerprint uint32
 }
 

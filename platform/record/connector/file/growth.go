@@ -11,11 +11,14 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// maxRecentFiles is the number of files whose contents a lane checks for changes. Of older local files, it checks the size.
+// maxRecentFiles is the number of files whose contents a lane checks for changes. Of older local files, it checks the extent.
 const maxRecentFiles = 32
 
 // sweepShare is the inverse of the share of time that a lane spends on checking its older files.
 const sweepShare = 20
+
+// clockResolution is how much a file's modification time can precede the time of its last write.
+const clockResolution = 2 * time.Second
 
 // recentFile describes a file as it was read. It is part of the lane's position.
 type recentFile struct {
@@ -24,7 +27,7 @@ type recentFile struct {
 	Modified int64  `json:"modified"`           // in nanoseconds
 	Checksum uint64 `json:"checksum,omitempty"` // 0 if the file was not hashed
 	Stamp    uint64 `json:"stamp,omitempty"`    // of a remote file; see version
-	// Fingerprint and Lines are set if reading can continue at Size; see extent.
+	// Fingerprint is that of the extent. Lines is set if reading can continue at Size.
 	Fingerprint uint32 `json:"fingerprint,omitempty"`
 	Lines       int64  `json:"lines,omitempty"`
 	// Ignored is set if the file is not checked, for example because it has been reported.
@@ -59,22 +62,24 @@ func (l *lane) rememberFile(f openFile) {
 	l.addRecent(read)
 }
 
-// endOfText returns the fingerprint and the lines of the current file if it was read as plain text up to a size.
+// endOfText returns the fingerprint of the current file, and its lines if it was read as plain text up to a size.
 func (l *lane) endOfText(name string, size int64) (fingerprint uint32, lines int64) {
-	r, _ := l.inner.(*reader)
-	if r == nil || r.packed || r.text.Listed() {
-		return 0, 0
+	fingerprint = l.fingerprint(name, size)
+	if r, _ := l.inner.(*reader); r != nil && !r.packed && !r.text.Listed() {
+		if offset, lines := r.text.Position(); offset == size { // unless the file has another encoding, or was not read to its end
+			return fingerprint, lines
+		}
 	}
-	offset, lines := r.text.Position()
-	if offset != size { // the file has another encoding, or was not read to its end
-		return 0, 0
-	}
+	return fingerprint &^ 1, 0
+}
+
+func (l *lane) fingerprint(name string, size int64) uint32 {
 	f, err := l.source.cfg.Files.Open(name)
 	if err != nil {
-		return 0, 0
+		return 0
 	}
 	defer f.Close()
-	return fingerprintOf(f, size), lines
+	return fingerprintOf(f, size)
 }
 
 func (l *lane) addRecent(f recentFile) {
@@ -97,15 +102,21 @@ func (l *lane) addRecent(f recentFile) {
 	l.recent = l.recent[1:]
 }
 
-// resized reports whether a local file that was read has another size. Deleting or emptying a file adds no rows.
-func (l *lane) resized(name string) bool {
+// resized reports whether a local file that was read has another size. Deleting or emptying a file adds no rows. A sweep also
+// notes a file that has its size but another fingerprint.
+func (l *lane) resized(name string, sweeps bool) bool {
 	digest := digestOf(name)
-	read := l.extents[digest].size
-	if read == 0 || l.source.replay.active && (l.bound == nil || l.bound.sizes[digest].size <= read) {
+	read := l.extents[digest]
+	if read.size == 0 || l.source.replay.active && (l.bound == nil || l.bound.sizes[digest].size <= read.size) {
 		return false
 	}
-	size, _, err := l.source.stat(l.ctx, name)
-	return err == nil && size > 0 && size != read
+	size, modified, err := l.source.stat(l.ctx, name)
+	if err == nil && size == read.size && sweeps && read.fingerprint != 0 && modified.After(l.swept) && l.missed == "" && !l.source.replay.active {
+		if now := l.fingerprint(name, size); now != 0 && now != read.fingerprint|1 {
+			l.missed = name
+		}
+	}
+	return err == nil && size > 0 && size != read.size
 }
 
 // begin makes the next found file the current one. ok reports whether there is a fetch to return instead.
@@ -180,7 +191,15 @@ func (l *lane) list(ctx context.Context, most int) (candidates, error) {
 	if sweeps {
 		defer func() { l.nextSweep = start.Add(sweepShare * time.Since(start)) }()
 	}
-	return l.source.find(ctx, from, func(name string, stamp func() uint64) bool {
+	if l.swept.IsZero() { // a file that was replaced during a downtime is newer than those that were read
+		for _, f := range l.recent {
+			if modified := time.Unix(0, f.Modified); modified.After(l.swept) {
+				l.swept = modified
+			}
+		}
+		l.swept = cmp.Or(l.swept, start).Add(-clockResolution)
+	}
+	found, err := l.source.find(ctx, from, func(name string, stamp func() uint64) bool {
 		switch f := recent[name]; {
 		case l.source.replay.active || l.missed != "":
 		case f != nil:
@@ -192,8 +211,12 @@ func (l *lane) list(ctx context.Context, most int) (candidates, error) {
 				l.missed = name
 			}
 		}
-		return l.isNew(name) || stamp == nil && (sweeps || recent[name] != nil || l.source.replay.active) && l.resized(name)
+		return l.isNew(name) || stamp == nil && (sweeps || recent[name] != nil || l.source.replay.active) && l.resized(name, sweeps)
 	}, most)
+	if sweeps && err == nil && !found.full() && l.missed == "" {
+		l.swept = start.Add(-clockResolution)
+	}
+	return found, err
 }
 
 // hasContent reports whether a name is that of a regular file that is not empty.
@@ -210,7 +233,7 @@ func (s *Source) hasContent(ctx context.Context, name string) bool {
 func (l *lane) reportMissed() (connector.Fetch, error) {
 	name := l.missed
 	l.missed = ""
-	if slices.ContainsFunc(l.recent, func(f recentFile) bool { return f.Name == escapeName(name) }) {
+	if l.extents[digestOf(name)].size > 0 || slices.ContainsFunc(l.recent, func(f recentFile) bool { return f.Name == escapeName(name) }) {
 		return l.lose(name, "was replaced after it was read; give each file a new name")
 	}
 	return l.lose(name, fmt.Sprintf("arrived after %s, so a source with ordered_names does not read it; rename it so that it sorts last", l.after))

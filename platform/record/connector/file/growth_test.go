@@ -82,6 +82,7 @@ func TestAppendedLinesAreReadAndOtherChangesFail(t *testing.T) {
 		{"n,s\r\n1,a", "n,s\r\n1,a\r\n2,b", []string{`{"n":2,"s":"b"}`}},
 		{"s,n\na,12", "s,n\na,12345\nb,2\n", nil},
 		{"n,s\n1,a\n", "n,s\n3,c\n2,b\n", nil},
+		{"n,s\n1,a\n", "n,s\n2,b\n", nil},
 		{"n,s\n1,abc\n", "n,s\n1,a\n", nil},
 	} {
 		for _, later := range []int{0, maxRecentFiles + 1} {

@@ -120,6 +120,7 @@ type lane struct {
 	missed     string            // a file that a listing has found replaced or late, and that has not been reported
 	extents    map[uint64]extent // of recent and older files
 	nextSweep  time.Time         // when a listing checks the older files again
+	swept      time.Time         // files that were not modified after this time have their fingerprints
 
 	retry *backoff.Backoff // nil while files are accessible
 
@@ -199,7 +200,9 @@ func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 			if name := l.changedFile(); name != "" {
 				return l.lose(name, errRewritten.Error())
 			}
-			if err := l.look(ctx); err != nil {
+			if err := l.look(ctx); errors.As(err, new(*connector.DataLost)) {
+				return connector.Fetch{}, err
+			} else if err != nil {
 				if err = l.away(ctx, "list new files", err); err != nil {
 					return connector.Fetch{}, err
 				}
@@ -251,8 +254,11 @@ func (l *lane) look(ctx context.Context) error {
 		l.checkOrder(l.found[0], l.found[n-1], found.abandoned)
 	}
 	if found.link != "" && found.link != l.skippedLink && !found.replay { // in a replay, a warning means that rows were lost
-		l.skippedLink = found.link
-		l.warning = cmp.Or(l.warning, found.link+" is a symbolic link to a directory, which the source does not follow; read that directory with another table")
+		reason := found.link + " is a symbolic link to another directory, whose files the source does not read; read that directory with another table"
+		if !l.source.cfg.SkipLoss {
+			return &connector.DataLost{Split: l.source.cfg.Path, Reason: reason + ", and remove the link or exclude it with a pattern"}
+		}
+		l.skippedLink, l.warning = found.link, cmp.Or(l.warning, reason)
 	}
 	l.back(ctx)
 	switch {

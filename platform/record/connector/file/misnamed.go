@@ -5,10 +5,8 @@ import (
 	"fmt"
 )
 
-// maxListedFields is the number of field names that a warning shows.
-const maxListedFields = 10
-
-// misnamedColumn returns a warning if the header of a CSV file lacks a column and probably has it under another name.
+// misnamedColumn returns a warning if the header of a CSV file lacks a column and probably has it under another name. With
+// check_names, the decoder rejects the rows instead.
 func (r *reader) misnamedColumn() string {
 	head := r.text.Head()
 	if head == nil {
@@ -18,7 +16,7 @@ func (r *reader) misnamedColumn() string {
 	if column == "" {
 		return ""
 	}
-	warning := fmt.Sprintf("column %s is NULL in %s, because no field has that name; unused fields: %.80q", column, r.name, fields[:min(len(fields), maxListedFields)])
+	warning := fmt.Sprintf("column %s is NULL in %s, because no field has that name; unused fields: %.80q", column, r.name, fields)
 	r.source.logMisnamed.Do(func() { r.source.cfg.Log.Warn(warning) })
 	return warning
 }

@@ -23,28 +23,50 @@ func TestAColumnThatIsNullBecauseOfItsNameIsReported(t *testing.T) {
 		{"connect.json", `{"schema":{},"payload":{"id":1}}`, `"payload"`},
 		{"export.json", `{"orders": [{"id":1}]}`, `"orders"`},
 		{"nested.json", `{"user":{"id":1}}`, ""},
+		{"partial.json", `{"id":1,"data":{"user_name":"a"}}`, `"data"`},
 	} {
-		path := write(t, filepath.Join(t.TempDir(), c.name), c.content)
-		v, err := sourceSpec.Read([]byte(`{"path":"` + filepath.ToSlash(path) + `","check_names":` + strconv.FormatBool(c.name == "connect.json" || c.name == "nested.json") + "}"))
-		if err != nil {
-			t.Fatal(err)
+		if rows, _ := readWithNames(t, c.name, c.content, true); (rows == 0) != (c.field != "") && c.name != "later.json" && c.name != "concatenated.csv" {
+			t.Errorf("%s: got %d rows with check_names", c.name, rows)
 		}
-		var decoded string
-		s, err := openSource(connector.WithWarningListener(t.Context(), func(warning string) { decoded = warning }), connector.Env{}, v, schema.MustParse("id:int64?,user_name:utf8?"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, err := s.Open(t.Context(), connector.Split{ID: path}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		f, err := r.Next(t.Context())
-		for _, rejected := range f.Rejected {
-			decoded += rejected.Reason
-		}
-		f.Warning += decoded
-		if _ = r.Close(); err != nil || c.name == "connect.json" && f.Batch != nil || (f.Warning == "") != (c.field == "") || !strings.Contains(f.Warning, c.field) {
-			t.Errorf("%s: warning %q, error %v", c.name, f.Warning, err)
+		for _, strict := range []bool{false, true} {
+			if _, report := readWithNames(t, c.name, c.content, strict); (report == "") != (c.field == "") || !strings.Contains(report, c.field) {
+				t.Errorf("%s with check_names = %t: got the report %q", c.name, strict, report)
+			}
 		}
 	}
+	for _, record := range []string{`{"id":1,"items":[{"user_name":"a"}]}`, `{"id":1,"data":{"user_name":"a"},"user_name":null}` + "\n" + `{"id":1,"data":{"owner":{"user_name":"a"}}}`} {
+		if _, report := readWithNames(t, "children.json", record, true); report != "" {
+			t.Errorf("%s: got the report %q", record, report)
+		}
+	}
+}
+
+// readWithNames returns the number of rows in the first fetch of a file, and its warnings and rejections.
+func readWithNames(t *testing.T, name, content string, checkNames bool) (rows int, report string) {
+	path := write(t, filepath.Join(t.TempDir(), name), content)
+	v, err := sourceSpec.Read([]byte(`{"path":"` + filepath.ToSlash(path) + `","check_names":` + strconv.FormatBool(checkNames) + "}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, err := openSource(connector.WithWarningListener(t.Context(), func(warning string) { report = warning }), connector.Env{}, v, schema.MustParse("id:int64?,user_name:utf8?"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := s.Open(t.Context(), connector.Split{ID: path}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	f, err := r.Next(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, rejected := range f.Rejected {
+		report += rejected.Reason
+	}
+	if f.Batch != nil {
+		rows = f.Batch.Len()
+		f.Batch.Release()
+	}
+	return rows, report + f.Warning
 }

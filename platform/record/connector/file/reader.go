@@ -2,7 +2,6 @@ package file
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -271,7 +270,8 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.builder.Len() > 0 {
 		fetch.Batch = r.builder.Finish(r.name, 0)
 		if !r.emitted {
-			r.emitted, fetch.Warning = true, cmp.Or(r.source.undeclaredPartition(r.name, fetch.Batch), r.misnamedColumn())
+			r.emitted, fetch.Warning = true, r.misnamedColumn()
+			r.source.checkPartitions(r.name, &fetch)
 		}
 	}
 	fetch.Bytes = int(at - begin)

@@ -85,7 +85,7 @@ type Source struct {
 	replay   replay
 	sequence []string // the files of a keyed source, as last listed
 
-	logUndeclared sync.Once // see undeclaredPartition
+	logUndeclared sync.Once // see checkPartitions
 	logMisnamed   sync.Once // see misnamedColumn
 }
 

@@ -128,7 +128,8 @@ func (r *tableReader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.builder.Len() > 0 {
 		fetch.Batch = r.builder.Finish(r.name, 0)
 		if !r.emitted {
-			r.emitted, fetch.Warning = true, r.source.undeclaredPartition(r.name, fetch.Batch)
+			r.emitted = true
+			r.source.checkPartitions(r.name, &fetch)
 		}
 	}
 	if fetch.Batch == nil && len(fetch.Rejected) == 0 && r.broken != nil {

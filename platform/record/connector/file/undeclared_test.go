@@ -54,5 +54,14 @@ func TestAnUndeclaredPartitionColumnIsReported(t *testing.T) {
 		if _ = r.Close(); err != nil || f.Batch == nil || strings.Contains(f.Warning, "PARTITIONED BY (p)") != c.warns {
 			t.Errorf("%s with %.20q: warning %q, error %v", c.path, c.content, f.Warning, err)
 		}
+		s.(*Source).cfg.Text.Said.CheckNames = true
+		if r, err = s.Open(t.Context(), connector.Split{ID: path}, nil); err != nil {
+			t.Fatal(err)
+		}
+		f, err = r.Next(t.Context())
+		fails := f.Batch == nil && len(f.Rejected) == 1 && f.Rejected[0].Fatal && strings.Contains(f.Rejected[0].Reason, "PARTITIONED BY (p)")
+		if _ = r.Close(); err != nil || fails != c.warns {
+			t.Errorf("%s with %.20q and check_names: rejected %v, error %v", c.path, c.content, f.Rejected, err)
+		}
 	}
 }

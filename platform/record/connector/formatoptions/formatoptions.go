@@ -61,10 +61,9 @@ var ReadFields = append(slices.Clone(formatFields),
 	connector.Field{Name: "empty_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In CSV, reads an empty field of a string column as an " +
 		"empty string instead of NULL. In SQL, this is enabled automatically unless you set the null option."},
 	connector.Field{Name: checkNames, Type: connector.Flag, Role: connector.RoleEncoding, Safeguard: true,
-		Automatic: func(s connector.Settings) bool {
-			return s.Text("format") != "csv" && s.Text("format") != "raw"
-		},
-		Doc: "Rejects a record or schema that lacks a column, but has a field whose name differs only in case or word separators. Also rejects a JSON record that has its columns only inside an envelope."},
+		Automatic: func(s connector.Settings) bool { return s.Text("format") != "raw" },
+		Doc: "Rejects a record or schema that lacks a column, but probably has its value elsewhere: in a field whose name differs only in case or word separators, " +
+			"in a JSON envelope, in an unused CSV field, or in a partition directory."},
 	connector.Field{Name: "json_as_string", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "Allows a string column to accept any JSON value. The column receives the value as JSON text."},
 	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Role: connector.RoleEncoding, Doc: "In JSON and CSV, reads an invalid value as NULL if its column is nullable. Otherwise the record becomes a dead letter."},
 	connector.Field{Name: "on_truncate", Type: connector.Text, Role: connector.RoleTuning, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",

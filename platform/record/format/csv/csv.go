@@ -57,6 +57,8 @@ type layout struct {
 	fields
 	columns []int // -1: none
 	absent  []int // columns that no field fills
+	// misnamed rejects all rows if an absent column may be one of the unused fields.
+	misnamed *format.Error
 	// guessed: the file said itself what separates its fields. Where that is a
 	// semicolon, as spreadsheets write it where numbers have a decimal comma, a point
 	// may stand between thousands.
@@ -81,7 +83,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the header: %w", err)
 		}
-		return d, d.own.byName(h, s)
+		return d, d.own.byName(h, s, o.CheckNames)
 	}
 	d.own.byPlace(Head{Delimiter: delimiter, Found: o.DelimiterFound}, s)
 	return d, nil
@@ -122,7 +124,7 @@ func (l *layout) byPlace(h Head, s *schema.Schema) {
 }
 
 // byName: fields are the columns that the header names. One of another name is skipped.
-func (l *layout) byName(h Head, s *schema.Schema) error {
+func (l *layout) byName(h Head, s *schema.Schema, checkNames bool) error {
 	if err := h.Check(s); err != nil {
 		return err
 	}
@@ -131,6 +133,10 @@ func (l *layout) byName(h Head, s *schema.Schema) error {
 		return err
 	}
 	*l = layout{fields: fields{delimiter: h.Delimiter, blanks: h.Blanks}, guessed: h.Found, columns: columns}
+	if column, unused := h.Misnamed(s); checkNames && column != "" {
+		l.misnamed = &format.Error{Column: column, Reason: fmt.Sprintf("is missing from the header, whose unused fields are %.80q; "+
+			"rename the column, or set check_names to false if the fields are unrelated", unused)}
+	}
 	filled := make([]bool, s.Len())
 	for _, c := range columns {
 		if c >= 0 {
@@ -202,7 +208,7 @@ func (d *Decoder) read(header []byte) *said {
 	case h.inOrder(d.schema):
 		now.byPlace(h, d.schema)
 	default:
-		now.failed = now.byName(h, d.schema)
+		now.failed = now.byName(h, d.schema, d.options.CheckNames)
 	}
 	return now
 }
@@ -210,6 +216,9 @@ func (d *Decoder) read(header []byte) *said {
 func (d *Decoder) row(b *batch.Builder, src []byte) *format.Error {
 	src = trimEnd(src)
 	l := d.layout
+	if l.misnamed != nil {
+		return new(*l.misnamed)
+	}
 	pos := 0
 	for n, i := range l.columns {
 		if pos > len(src) {

@@ -148,7 +148,10 @@ func (h *Head) Check(s *schema.Schema) error {
 	return nil
 }
 
-// Misnamed returns a column of s that no field matches and the fields that match no declared column, if there are both.
+// maxUnusedFields is the number of fields that Misnamed returns.
+const maxUnusedFields = 10
+
+// Misnamed returns a column of s that no field matches and some fields that match no declared column, if there are both.
 func (h *Head) Misnamed(s *schema.Schema) (column string, unused []string) {
 	read, err := h.Columns(s)
 	declared, declaredErr := h.match(h.declaredOr(s))
@@ -156,7 +159,7 @@ func (h *Head) Misnamed(s *schema.Schema) (column string, unused []string) {
 		return "", nil
 	}
 	for i, c := range declared {
-		if c < 0 && h.Names[i] != "" {
+		if c < 0 && h.Names[i] != "" && len(unused) < maxUnusedFields {
 			unused = append(unused, h.Names[i])
 		}
 	}

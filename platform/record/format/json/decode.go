@@ -212,7 +212,7 @@ func (d *Decoder) absent(o *object, base, start int) error {
 			if err := d.checkName(o, i, start); err != nil {
 				return err
 			}
-		} else if n.suspect != nil && d.warn != nil {
+		} else if n.suspect != nil && !d.checkNames && d.warn != nil {
 			d.warnAboutSuspect(n)
 		}
 		n.col.AppendNull()

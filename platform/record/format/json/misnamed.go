@@ -78,26 +78,42 @@ func (d *Decoder) checkName(o *object, column, start int) error {
 	})
 }
 
-// checkEnvelope returns an error if the record that ends at the scanner has none of the columns, but an envelope with one of them.
+// checkEnvelope returns an error if the record that ends at the scanner lacks a column that its envelope has. An array is an
+// envelope only if the record has none of the columns, because it can also contain child rows, such as the items of an order.
 func (d *Decoder) checkEnvelope(base, start int) error {
-	var wrapped *node
 	for i := range d.root.fields {
 		n := &d.root.fields[i]
-		if n.col.Len() != base {
-			return nil
+		if n.suspect == nil || !n.suspect.wraps || n.col.Len() != base {
+			continue
 		}
-		if wrapped == nil && n.suspect != nil && n.suspect.wraps {
-			wrapped = n
+		if err := new(Members).Each(d.src[start:d.pos], func(name, value []byte) error {
+			if string(name) != n.suspect.field || !hasMember(value, n.path) || bytes.TrimSpace(value)[0] == '[' && d.root.hasValues(base) {
+				return nil
+			}
+			return &format.Error{Column: n.path, Offset: start, Reason: fmt.Sprintf("is missing, but the record has it inside %q; "+
+				"declare %[1]s as a nested column, use the matching changelog format, or set check_names to false", name)}
+		}); err != nil {
+			return err
 		}
 	}
-	if wrapped == nil {
+	return nil
+}
+
+// hasValues reports whether the current record has any of the object's columns.
+func (o *object) hasValues(base int) bool {
+	for i := range o.fields {
+		if o.fields[i].col.Len() != base {
+			return true
+		}
+	}
+	return false
+}
+
+// hasMember reports whether an object, or the first object of an array, has a field.
+func hasMember(value []byte, field string) (found bool) {
+	_ = new(Members).Each(bytes.TrimLeft(value, "[ \t\r\n"), func(name, _ []byte) error { // the text after the object is an error
+		found = found || string(name) == field
 		return nil
-	}
-	return new(Members).Each(d.src[start:d.pos], func(name, value []byte) error {
-		if string(name) != wrapped.suspect.field || !bytes.Contains(value, []byte(`"`+wrapped.path+`"`)) {
-			return nil
-		}
-		return &format.Error{Column: wrapped.path, Offset: start, Reason: fmt.Sprintf("is missing, but the record has it inside %q; "+
-			"declare %[1]s as a nested column, use the matching changelog format, or set check_names to false", name)}
 	})
+	return found
 }
