@@ -58,6 +58,9 @@ func (s *statements) checkSingleIndex(ctx context.Context) error {
 		return nil
 	}
 	indexes, err := cfg.Server.resolveAlias(ctx, cfg.Index)
+	if codeOf(err) == http.StatusForbidden {
+		return database.Permanent(err, "cannot check whether %s is an alias of several indexes; grant view_index_metadata on it, or set %s to false", cfg.Index, singleIndexField.Name)
+	}
 	if len(indexes) > 1 {
 		return database.Permanent(nil, "alias %s has %d indexes, but upserts and deletes would apply only to its write index; write to one index, or set %s to false", cfg.Index, len(indexes), singleIndexField.Name)
 	}

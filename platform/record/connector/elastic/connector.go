@@ -109,8 +109,7 @@ var sinkSpec = connector.Spec{
 		"committed. IDs and external versions are derived from the checkpoint, so repeated or delayed writes have no effect. No other application " +
 		"should write to the same documents. A document that the server rejects, such as one that does not match the mapping, becomes a dead letter. " +
 		"If the server is unavailable or overloaded, or the index is closed or blocked, the sink " +
-		"keeps retrying. Writing to a data stream works like writing to an index without a key. A data stream requires a column named `@timestamp`. " +
-		"The sink cannot detect that the index has lost documents, for example after a restore from a snapshot.",
+		"keeps retrying. Writing to a data stream works like writing to an index without a key. A data stream requires a column named `@timestamp`.",
 	Fields: slices.Concat(serverFields, []connector.Field{
 		{Name: "index", Type: connector.Text, Role: connector.RoleLocation, Required: true, Public: true, Doc: "The index, alias or data stream. The name may contain column placeholders, " +
 			"as in orders-{country}. Dates and timestamps require a format after a colon, as in logs-{ts:yyyy.MM.dd}, and are formatted in UTC."},

@@ -231,3 +231,19 @@ func TestOnlyLiteralPartitionBoundsAreCopied(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUndecodableUpdateDeletesTheMirroredRow(t *testing.T) {
+	h := mirrorsinktest.New(t, mirrorDestination(t))
+	f := followMirror(t, "CREATE TABLE @.t (id int PRIMARY KEY, day date); INSERT INTO @.t VALUES (1, '2026-01-01'), (2, '2026-01-02')")
+	f.forward = h.Write
+	f.await("sweep t date")
+	for _, step := range [][]string{
+		{"UPDATE @.t SET day = 'infinity' WHERE id = 1", "2 2026-01-02"},
+		{"UPDATE @.t SET day = '2026-01-03' WHERE id = 1", "1 2026-01-03", "2 2026-01-02"},
+	} {
+		f.exec(step[0])
+		f.await("change t date")
+		h.Commit()
+		h.Expect("SELECT id, day::text FROM @.t", step[1:]...)
+	}
+}
