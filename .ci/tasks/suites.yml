@@ -74,6 +74,16 @@ tasks:
       - test -x "$WEIR_POSTGRES17/initdb" || micromamba create --yes --quiet --prefix "$(dirname "$WEIR_POSTGRES17")" --channel conda-forge postgresql=17
       - go test ./platform/record/connector/postgres -count 1 -v -run 'PgBouncer|AfterAFailover'
 
+  # CI tests the other end of each range: PostgreSQL 15, MySQL 8.4, MariaDB 10.11 and the embedded NATS.
+  test:versions:
+    desc: Test the oldest and the newest supported version of each server (requires root, micromamba and debootstrap)
+    cmds:
+      - go test ./platform/record/connector/postgres ./platform/record/connector/mysql ./platform/record/connector/nats -count 1
+      - task: test:postgres:versions
+      - task: test:mysql:versions
+      - task: test:mariadb:versions
+      - task: test:nats:versions
+
   test:postgres:versions:
     desc: Test the PostgreSQL connectors with the newest supported version (requires micromamba)
     vars: {PREFIX: /tmp/weir-postgres18} # the user postgres must be able to read it
@@ -88,6 +98,18 @@ tasks:
     cmds:
       - test -x {{.PREFIX}}/bin/mysqld || micromamba create --yes --quiet --prefix {{.PREFIX}} --channel conda-forge mysql-server=9.6
       - go test ./platform/record/connector/mysql -count 1
+
+  test:mariadb:versions:
+    desc: Test the MySQL connectors with MariaDB 11.8, the newest supported version (requires root and debootstrap)
+    cmds:
+      - sh .ci/mariadb.sh trixie
+
+  test:nats:versions:
+    desc: Test the NATS connectors and topics with their oldest supported server versions
+    cmds:
+      - GOBIN=/tmp/weir-nats2.14 go install github.com/nats-io/nats-server/v2@v2.14.0
+      - WEIR_TEST_NATS_SERVER=/tmp/weir-nats2.14/nats-server go test ./platform/record/connector/nats -count 1
+      - sh .ci/nats.sh v2.15.0 ./platform/record/connector/jetstream
 
   test:topologies:
     desc: 'Run mirrors with random DML, DDL, topologies and failovers (requires MariaDB and the tools of test:postgres): task test:topologies ROUNDS=20'

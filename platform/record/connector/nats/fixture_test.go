@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
 	natsserver "github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/record/connector"
@@ -47,14 +50,34 @@ type fixture struct {
 
 func newFixture(t *testing.T, cfg jetstream.StreamConfig) *fixture {
 	t.Helper()
-	return fixtureAt(t, natstest.Listening(t, &natsserver.Options{}), cfg)
+	program := os.Getenv("WEIR_TEST_NATS_SERVER") // another version than the embedded one
+	if program == "" {
+		return fixtureAt(t, natstest.Listening(t, &natsserver.Options{}), cfg)
+	}
+	var nc *nats.Conn
+	p, why := connectortest.Begin([]string{program}, nil, func(p *connectortest.Process) *exec.Cmd {
+		return exec.Command(program, "--jetstream", "--store_dir", p.Dir, "--addr", "127.0.0.1", "--port", fmt.Sprint(p.Port))
+	}, func(p *connectortest.Process) (err error) {
+		nc, err = nats.Connect(p.Address())
+		return err
+	})
+	if why != "" {
+		t.Fatal(why)
+	}
+	t.Cleanup(func() { nc.Close(); p.End() })
+	return fixtureWith(t, "nats://"+p.Address(), nc, cfg)
 }
 
 func fixtureAt(t *testing.T, s *natsserver.Server, cfg jetstream.StreamConfig) *fixture {
 	t.Helper()
-	f := &fixture{t: t, url: s.ClientURL()}
+	return fixtureWith(t, s.ClientURL(), natstest.Connect(t, s), cfg)
+}
+
+func fixtureWith(t *testing.T, url string, nc *nats.Conn, cfg jetstream.StreamConfig) *fixture {
+	t.Helper()
+	f := &fixture{t: t, url: url}
 	cfg.Name, cfg.Subjects = "ROWS", []string{"rows.>"}
-	f.js, f.stream = createStream(t, natstest.Connect(t, s), cfg)
+	f.js, f.stream = createStream(t, nc, cfg)
 	return f
 }
 
