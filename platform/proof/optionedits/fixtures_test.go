@@ -109,7 +109,7 @@ func sourceFixtures() []*fixture {
 		{
 			connector: "postgres", kind: "source", script: counting(columns, "id, s, d"), options: postgresOptions("$CASE"),
 			prepare: preparePostgresInputs, feed: feedPostgres, read: readView, notRun: []string{"key", "time_zone"}, // the zone requires a MySQL URL
-			edits: slices.Concat(cacheEdits(), postgresEdits(), []edit{{option: "splits", to: "2"}, {option: "driver", to: "org.postgresql.Driver"}}),
+			edits: slices.Concat(cacheEdits(), postgresEdits(), []edit{{option: "splits", to: "2"}, {option: "on_data_lost", to: "skip"}, {option: "driver", to: "org.postgresql.Driver"}}),
 		},
 		{
 			connector: "postgres-cdc", kind: "source", script: counting(columns+withKey, "id, s, d"), options: postgresOptions("$CASE"),
