@@ -41,6 +41,10 @@ func (s *process) checkDestination(ctx context.Context, namespace string, sink *
 	return s.trials().CheckDestination(ctx, namespace, sink)
 }
 
+func (s *process) hasRows(ctx context.Context, namespace string, sink *jobgraph.Operator) bool {
+	return s.trials().HasRows(ctx, namespace, sink)
+}
+
 func (s *process) countPending(ctx context.Context, p *catalog.Pipeline, sink *jobgraph.Operator) (int, error) {
 	return s.trials().CountPending(ctx, p, sink)
 }

@@ -80,3 +80,30 @@ func TestEditsThatCanLeaveStaleRowsMarkTheSink(t *testing.T) {
 	r.mustApply(&weirv1.ApplyPipelineRequest{File: script, Backfill: true, AllowDroppedState: true}, nil)
 	r.expect("database_table=0/0/0?")
 }
+
+func TestABackfillToARenamedTableRequiresConsent(t *testing.T) {
+	t.Parallel()
+	db := postgresForCDC(t)
+	r := startIncompleteRig(t)
+	table, empty := db.Table(t, "k INT PRIMARY KEY, n BIGINT"), db.Table(t, "k INT PRIMARY KEY, n BIGINT")
+	backfill := func(table string) *weirv1.ApplyPipelineRequest {
+		options := r.databaseOptions("postgres", db.URL(), postgrestest.Admin, postgrestest.Password, table)
+		return &weirv1.ApplyPipelineRequest{Backfill: true, File: editingSettings + eventsTable +
+			"CREATE TABLE counts (k INT, n BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH (" + options + "); INSERT INTO counts SELECT k, COUNT(*) FROM events GROUP BY k;"}
+	}
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: backfill(table).GetFile()}, nil)
+	r.publish("events", 0, `{"k":1,"v":5}`)
+	r.untilPostgresRows(db, table, "1 1")
+	r.mustApply(backfill(empty), nil)
+	r.untilPostgresRows(db, empty, "1 1")
+	r.expect("")
+
+	db.Exec(t, "ALTER TABLE "+table+" RENAME TO "+table+"_renamed")
+	renamed := backfill(table + "_renamed")
+	if _, err := r.apply(renamed, nil); err == nil || !strings.Contains(err.Error(), "already contains rows") {
+		t.Fatalf("without consent: %v", err)
+	}
+	renamed.AllowDroppedState = true
+	r.mustApply(renamed, nil)
+	r.await("counts=0/0/0?")
+}

@@ -34,7 +34,7 @@ func (s *process) services() error {
 			return pipelines.Report{ID: r.ID, Took: r.Took, SizeBytes: r.SizeBytes, TotalBytes: r.TotalBytes, NoOmissions: r.NoOmissions}, ok
 		},
 		Memory: s.memory, QueryBytes: s.options.QueryBytes,
-		CheckDestination: s.checkDestination, CountPending: s.countPending,
+		CheckDestination: s.checkDestination, CountPending: s.countPending, HasRows: s.hasRows,
 		UnfinishedWorkflows: func(ctx context.Context, p *catalog.Pipeline) (string, error) {
 			return s.census.Reader.Unfinished(ctx, p)
 		},

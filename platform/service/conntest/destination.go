@@ -5,9 +5,12 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/panics"
+	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -25,6 +28,54 @@ func (s *Service) CheckDestination(ctx context.Context, namespace string, sink *
 		return errors.New(s.options.Hide(connector.Plain(err)))
 	}
 	return nil
+}
+
+// HasRows reports whether the database table of a sink is known to contain rows. It creates nothing.
+func (s *Service) HasRows(ctx context.Context, namespace string, sink *jobgraph.Operator) bool {
+	t := s.trial(sink)
+	if t == nil || !connectors.SinkCapabilities(t.Connector).SQLTable {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Caller{Namespace: namespace, Once: true}), patience)
+	defer cancel()
+	found := false
+	_ = panics.Catch(func() error { // a missing table is empty, and CheckDestination reports the other errors
+		return t.readRows(ctx, func(b *batch.Batch) error {
+			b.Release()
+			found = true
+			cancel()
+			return ctx.Err()
+		})
+	})
+	return found
+}
+
+func (t *trial) readRows(ctx context.Context, visit func(*batch.Batch) error) error {
+	rows, err := schema.Parse(t.operator.Inputs[0])
+	if err != nil {
+		return err
+	}
+	fields := slices.Clone(rows.Fields)
+	for i := range fields {
+		fields[i].Type.Nullable = true
+	}
+	if rows, err = schema.New(fields...); err != nil {
+		return err
+	}
+	opened, err := t.openSink(ctx)
+	if err != nil {
+		return err
+	}
+	defer opened.Close()
+	table, ok := opened.(database.Verifiable)
+	if !ok {
+		return nil
+	}
+	contents, err := table.OpenSnapshot(ctx, rows, []string{t.operator.ID}) // no writer has that name
+	if err != nil {
+		return err
+	}
+	return contents.Read(ctx, visit)
 }
 
 // CountPending returns the number of pending rows that a pipeline has in the database of a sink. It fails only if the

@@ -116,6 +116,8 @@ type Options struct {
 	Connects   bool
 	// CheckDestination returns an error if a sink cannot write to its destination. It is called only if Connects is set.
 	CheckDestination func(ctx context.Context, namespace string, sink *jobgraph.Operator) error
+	// HasRows reports whether the table of a sink is known to contain rows. It is called only if Connects is set.
+	HasRows func(ctx context.Context, namespace string, sink *jobgraph.Operator) bool
 	// Describe infers the columns of a source from its external system.
 	Describe func(ctx context.Context, namespace, kind string, options json.RawMessage) (connector.Description, error)
 	// Interrupt ends the running attempt of a pipeline without a final checkpoint.

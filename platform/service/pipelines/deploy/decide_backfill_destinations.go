@@ -10,14 +10,21 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 )
 
-// warnOfMovedSink warns if a keyed or changelog sink has another destination, which could be the same table under a new name.
-func (b *rebuild) warnOfMovedSink(o outcome, before []*result) {
+// checkMovedSink handles a keyed or changelog sink with another destination, which could be the same table under a new name. It
+// returns an *obstacle if that table contains rows.
+func (s *Service) checkMovedSink(ctx context.Context, b *rebuild, o outcome, before []*result) error {
 	sameName := func(old *result) bool { return old.name == o.name }
 	sameDestination := func(old *result) bool { return old.destination == o.destination }
-	if o.maintained && o.topic() == "" && slices.ContainsFunc(before, sameName) && !slices.ContainsFunc(before, sameDestination) {
-		b.warnings.add("use an empty destination; if you only renamed the previous destination, it can keep stale rows",
-			"%s has a new destination, and the backfill does not delete any rows that are already there", o.name)
+	if !o.maintained || o.topic() != "" || !slices.ContainsFunc(before, sameName) || slices.ContainsFunc(before, sameDestination) {
+		return nil
 	}
+	if !b.preview && s.Options.Connects && s.Options.HasRows != nil && s.Options.HasRows(ctx, b.namespace, o.Operator) {
+		b.keepsStaleRows = true
+		return b.requireConsent(o.name + " has a new destination that already contains rows, which stay even if the query does not produce them")
+	}
+	b.warnings.add("use an empty destination; if you only renamed the previous destination, it can keep stale rows",
+		"%s has a new destination, and the backfill does not delete any rows that are already there", o.name)
+	return nil
 }
 
 // checkDestinations rejects a backfill whose new or changed sinks cannot write. A backfill opens its sinks only after the

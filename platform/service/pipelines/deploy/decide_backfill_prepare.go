@@ -153,7 +153,9 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 		}
 		if o.Kind == sink.Kind {
 			b.staged = true
-			b.warnOfMovedSink(o, before)
+			if err := s.checkMovedSink(ctx, b, o, before); err != nil {
+				return err
+			}
 			if err := s.prepareSink(ctx, b, o); err != nil {
 				return err
 			}
