@@ -43,11 +43,15 @@ func (o *overloaded) crowdNATS(t *testing.T) {
 			js.CreateConsumer(ctx, "LARGE", jetstream.ConsumerConfig{Name: name, MemoryStorage: true, InactiveThreshold: patience})
 			return publish("MSG.NEXT.LARGE."+name, name, fmt.Sprint(messages))
 		},
+		"subscribe": func(ctx context.Context, name string) string {
+			js.CreatePushConsumer(ctx, "LARGE", jetstream.ConsumerConfig{Name: name, DeliverSubject: name + "-late", MemoryStorage: true, InactiveThreshold: patience})
+			return fmt.Sprintf("SUB %s-late 2\r\n", name)
+		},
 		"push": func(_ context.Context, name string) string {
 			return publish("CREATE.LARGE."+name, "reply", fmt.Sprintf(`{"stream_name":"LARGE","config":{"deliver_subject":%q,"ack_policy":"none","mem_storage":true}}`, name))
 		},
 	}
-	for _, kind := range []string{"push", "pull"} { // the first crowd leaves requests of disconnected clients behind
+	for _, kind := range []string{"push", "pull", "subscribe"} { // the first crowd leaves requests of disconnected clients behind
 		t.Run(kind, func(t *testing.T) {
 			o.hold(t, 2*time.Second, func(ctx context.Context) {
 				conn, err := net.Dial("tcp", o.setup.NATSListen)

@@ -3,8 +3,6 @@ package embednats
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,41 +42,6 @@ func newBacklogGate(reads *readGuard, capacity int64) *backlogGate {
 
 // demand is what a request allows a consumer to send without further input. The value 0 means no limit.
 type demand struct{ messages, bytes int64 }
-
-// pullDemand takes the body of a pull request, which is empty, a number or an object.
-func pullDemand(body []byte) (_ demand, ok bool) {
-	var q server.JSApiConsumerGetNextRequest
-	if len(body) == 0 || body[0] != '{' {
-		q.Batch, _ = strconv.Atoi(string(body)) // NATS also falls back to one message
-	} else if json.Unmarshal(body, &q) != nil {
-		return demand{}, false
-	}
-	return demand{int64(max(q.Batch, 1)), int64(max(q.MaxBytes, 0))}, true
-}
-
-// batchDemand takes a direct request for messages, and returns false if that is for a single one.
-func batchDemand(body []byte) (d demand, ok bool) {
-	var q server.JSApiMsgGetRequest
-	if len(body) == 0 || json.Unmarshal(body, &q) != nil || q.Batch <= 1 && q.MultiLastFor == nil {
-		return d, false
-	}
-	return demand{int64(max(q.Batch, 0)), int64(max(q.MaxBytes, 0))}, true
-}
-
-// pushDemand takes a request for a consumer, and returns false unless that starts to send a backlog immediately.
-func pushDemand(body []byte) (d demand, ok bool) {
-	var q server.CreateConsumerRequest
-	if json.Unmarshal(body, &q) != nil || q.Config.DeliverSubject == "" || q.Config.DeliverPolicy == server.DeliverNew || q.Config.DeliverPolicy == server.DeliverLast {
-		return d, false
-	}
-	if q.Config.AckPolicy != server.AckNone {
-		d.messages = int64(max(cmp.Or(q.Config.MaxAckPending, server.JsDefaultMaxAckPending), 0))
-	}
-	if q.Config.FlowControl {
-		d.bytes = server.JsFlowControlMaxPending
-	}
-	return d, true
-}
 
 // estimate returns the bytes that a consumer can send. The name is empty if the request addresses no existing consumer.
 func (g *backlogGate) estimate(id consumerID, d demand) int64 {

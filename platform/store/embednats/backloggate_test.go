@@ -3,8 +3,8 @@ package embednats
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -22,29 +22,44 @@ func TestTheGateReservesWhatAConsumerCanSend(t *testing.T) {
 	r.must(err)
 	_, err = stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "d", DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: 26})
 	r.must(err)
+	_, err = stream.CreatePushConsumer(t.Context(), jetstream.ConsumerConfig{Durable: "p", DeliverSubject: "pushed", MaxAckPending: 7})
+	r.must(err)
+	r.server.copies.copyAll()
+
+	// The relay has ended, so a request fails exactly if it has to wait.
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
 	gate := r.server.port.backlogs
-	for _, c := range []struct {
-		demands        func([]byte) (demand, bool)
-		consumer, body string
-		want           int64
-	}{
-		{pullDemand, "d", "", size},
-		{pullDemand, "d", "3", 3 * size},
-		{pullDemand, "d", `{"batch":500}`, 15 * size},
-		{pullDemand, "d", `{"batch":500,"max_bytes":250000}`, 250_000},
-		{batchDemand, "", `{"seq":1,"batch":9}`, 9 * size},
-		{pushDemand, "", `{"config":{"deliver_subject":"x","ack_policy":"none"}}`, 40 * size},
-		{pushDemand, "", `{"config":{"deliver_subject":"x","ack_policy":"explicit","max_ack_pending":7}}`, 7 * size},
+	publish := func(subject, body string) string {
+		return fmt.Sprintf("PUB $JS.API.%s reply %d\r\n%s\r\n", subject, len(body), body)
+	}
+	for input, waits := range map[string]bool{
+		publish("CONSUMER.MSG.NEXT.S.d", ""):                                                        true,
+		publish("CONSUMER.MSG.NEXT.S.d", `{"batch":500,"max_bytes":900}`):                           false,
+		publish("CONSUMER.MSG.NEXT.missing.d", "500"):                                               false,
+		publish("CONSUMER.CREATE.S.c", `{"config":{"deliver_subject":"x"}}`):                        true,
+		publish("CONSUMER.CREATE.S.c", `{"config":{"deliver_subject":"x","deliver_policy":"new"}}`): false,
+		"SUB pushed 1\r\n": true,
+		"SUB other 1\r\n":  false,
 	} {
-		if d, ok := c.demands([]byte(c.body)); !ok || gate.estimate(consumerID{"S", c.consumer}, d) != c.want {
-			t.Errorf("%q reserves %d bytes, want %d", c.body, gate.estimate(consumerID{"S", c.consumer}, d), c.want)
+		w := inputWatch{relay: &relay{port: r.server.port}, client: &clientInput{}}
+		r.must((&scanner{selects: w.line, started: w.message, response: w.payload}).scan([]byte(input)))
+		if err := runHolds(ended, w.take()); errors.Is(err, context.Canceled) != waits {
+			t.Errorf("%q has returned %v", input, err)
 		}
 	}
-
-	r.must(gate.bytes.Acquire(t.Context(), gate.capacity))
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	if err := gate.admit(ctx, &relay{port: r.server.port}, "", consumerID{"S", "d"}, demand{messages: 3}); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a full gate has returned %v", err)
+	for _, c := range []struct {
+		consumer string
+		demand   demand
+		want     int64
+	}{
+		{"d", demand{messages: 3}, 3 * size},
+		{"d", demand{messages: 500}, 15 * size},
+		{"d", demand{500, 250_000}, 250_000},
+		{"", demand{}, 40 * size},
+	} {
+		if got := gate.estimate(consumerID{"S", c.consumer}, c.demand); got != c.want {
+			t.Errorf("%+v reserves %d bytes", c, got)
+		}
 	}
 }

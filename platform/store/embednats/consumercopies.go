@@ -25,7 +25,8 @@ type consumerID struct{ stream, name string }
 
 // consumerCopies stores the state of each consumer that has files, with a checksum and a sync. See storecheck.Store.CopyConsumer.
 type consumerCopies struct {
-	guard *storeGuard
+	guard  *storeGuard
+	pushed *pushIndex
 
 	mu      sync.Mutex // guards the map
 	entries map[consumerID]*copiedConsumer
@@ -40,7 +41,7 @@ type copiedConsumer struct {
 }
 
 func newConsumerCopies(g *storeGuard) *consumerCopies {
-	return &consumerCopies{guard: g, entries: map[consumerID]*copiedConsumer{}}
+	return &consumerCopies{guard: g, pushed: newPushIndex(), entries: map[consumerID]*copiedConsumer{}}
 }
 
 func (c *consumerCopies) run(ctx context.Context) {
@@ -61,6 +62,7 @@ func (c *consumerCopies) copyAll() {
 		for name, consumer := range fileConsumers(store) {
 			id := consumerID{stream, name}
 			open[id] = true
+			c.pushed.add(stream, consumer.GetConfig())
 			if err := c.copy(id, consumer); err != nil {
 				c.guard.log.log.Debug("cannot copy the state of a consumer", "error", err) // NATS reports a full or failed disk
 			}

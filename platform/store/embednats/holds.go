@@ -3,34 +3,11 @@ package embednats
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
-
-	"github.com/nats-io/nats-server/v2/server"
 )
-
-// storedRead is a kind of request for stored messages. The stream's name follows the prefix. Each function can be nil.
-type storedRead struct {
-	prefix string
-	// depends returns the sequences that must be verified first, or zeros.
-	depends func(body []byte) (from, to uint64)
-	// demands returns false if the request causes no deliveries.
-	demands func(body []byte) (demand, bool)
-}
-
-const pullPrefix = apiPrefix + "CONSUMER.MSG.NEXT."
-
-var storedReads = []storedRead{
-	{pullPrefix, nil, pullDemand},
-	{apiPrefix + "DIRECT.GET.", requestedRange, batchDemand},
-	{apiPrefix + "STREAM.MSG.GET.", requestedRange, nil},
-	{apiPrefix + "CONSUMER.CREATE.", snapshotRange, pushDemand},
-	{apiPrefix + "CONSUMER.DURABLE.CREATE.", snapshotRange, pushDemand},
-}
 
 // consumerChanges precede the stream and the consumer in the requests whose responses do not name the changed consumer.
 var consumerChanges = []string{apiPrefix + "CONSUMER.RESET.", apiPrefix + "CONSUMER.PAUSE.", apiPrefix + "CONSUMER.DELETE."}
@@ -55,8 +32,8 @@ type inputWatch struct {
 	client *clientInput
 	holds  []hold
 	// The request whose payload is inspected.
-	read storedRead
-	id   consumerID
+	watch func(*inputWatch, consumerID, []byte)
+	id    consumerID
 }
 
 func (w *inputWatch) message(subject, reply []byte) bool {
@@ -81,10 +58,8 @@ func (w *inputWatch) message(subject, reply []byte) bool {
 	}
 	for _, read := range storedReads {
 		if rest, ok := strings.CutPrefix(call, read.prefix); ok {
-			w.read = read
-			if w.id.stream, w.id.name, _ = strings.Cut(rest, "."); read.prefix != pullPrefix {
-				w.id.name = ""
-			}
+			w.watch = read.watch
+			w.id.stream, w.id.name, _ = strings.Cut(rest, ".")
 			return w.client.mayPublish(call)
 		}
 	}
@@ -95,41 +70,28 @@ func (w *inputWatch) payload(payload []byte) {
 	if bytes.HasPrefix(payload, []byte("NATS/")) {
 		_, payload, _ = bytes.Cut(payload, []byte("\r\n\r\n"))
 	}
-	p, id := w.relay.port, w.id
-	if w.read.depends != nil {
-		if from, to := w.read.depends(payload); to > 0 {
-			w.holds = append(w.holds, func(ctx context.Context) error { return p.reads.checkGet(ctx, id.stream, from, to) })
+	w.watch(w, w.id, payload)
+}
+
+// line finds the subscriptions that start a push consumer.
+func (w *inputWatch) line(line []byte) bool {
+	const operation = "SUB"
+	p := w.relay.port
+	if p.reads == nil || w.client.granted != nil || len(line) <= len(operation) || !bytes.EqualFold(line[:len(operation)], []byte(operation)) {
+		return false
+	}
+	if fields := bytes.Fields(line); len(fields) > 1 {
+		if c, ok := p.copies.pushed.bySubject.Get(string(fields[1])); ok {
+			w.admitFirst(c.id, c.demand)
 		}
 	}
-	if w.read.demands != nil {
-		if d, ok := w.read.demands(payload); ok {
-			w.holds = append(w.holds, func(ctx context.Context) error { return p.backlogs.admit(ctx, w.relay, w.client.namespace(), id, d) })
-		}
-	}
+	return false
 }
 
 // take returns the holds, and starts the next chunk.
 func (w *inputWatch) take() (holds []hold) {
 	holds, w.holds = w.holds, nil
 	return holds
-}
-
-// requestedRange takes a request for messages, which is empty if its subject names theirs.
-func requestedRange(body []byte) (from, to uint64) {
-	var q server.JSApiMsgGetRequest
-	if len(body) > 0 && json.Unmarshal(body, &q) == nil && q.Seq > 0 && q.NextFor == "" && q.Batch == 0 && q.MultiLastFor == nil {
-		return q.Seq, q.Seq
-	}
-	return max(q.Seq, 1), math.MaxUint64
-}
-
-// snapshotRange takes a request for a consumer. With these policies, its start depends on which messages NATS can read.
-func snapshotRange(body []byte) (from, to uint64) {
-	var q server.CreateConsumerRequest
-	if json.Unmarshal(body, &q) == nil && (q.Config.DeliverPolicy == server.DeliverLast || q.Config.DeliverPolicy == server.DeliverLastPerSubject) {
-		return 1, math.MaxUint64
-	}
-	return 0, 0
 }
 
 // outputWatch collects the holds for a chunk of the server's output.

@@ -53,11 +53,10 @@ func FuzzScanner(f *testing.F) {
 		}
 		parseAckSubject(stream)
 		for _, payload := range got {
-			requestedRange([]byte(payload))
-			snapshotRange([]byte(payload))
-			pullDemand([]byte(payload))
-			pushDemand([]byte(payload))
-			batchDemand([]byte(payload))
+			w := inputWatch{relay: &relay{port: &clientPort{copies: newConsumerCopies(nil)}}}
+			for _, read := range storedReads {
+				read.watch(&w, consumerID{}, []byte(payload))
+			}
 			new(clientWrite).add([]byte(payload))
 		}
 	})

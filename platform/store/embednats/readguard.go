@@ -212,7 +212,7 @@ func firstRange(c *server.ConsumerInfo, d *deliveries) verification.Request {
 	return q
 }
 
-// checkGet returns an error if a range is damaged on a server that may respond to a request for stored messages.
+// checkGet returns an error if a range is damaged on any server that may read it for a request.
 func (g *readGuard) checkGet(ctx context.Context, stream string, from, to uint64) error {
 	if g.guard.options.Cluster == nil && g.guard.streamStore(stream) == nil { // the response is an error
 		return nil

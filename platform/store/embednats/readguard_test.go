@@ -208,6 +208,21 @@ func TestDamageInTheLastMessageOfAReaderIsFound(t *testing.T) {
 	}
 }
 
+func TestADamagedStreamIsNotMirrored(t *testing.T) {
+	t.Parallel()
+	r := &guardRig{T: t, dir: t.TempDir()}
+	r.start()
+	r.must(publishPlain(t.Context(), r.js, 1))
+	r.server.Close()
+	damageMessage(t, r.dir, 100, recordFaults["payload"])
+	r.start()
+	defer r.server.Close()
+	js := plainClient(t, r.server, nats.NoReconnect())
+	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "M", Mirror: &jetstream.StreamSource{Name: "S"}}); err == nil || len(r.server.guard.known()) != 1 {
+		t.Errorf("found no damage: %v", err)
+	}
+}
+
 func TestDamageInAMessageThatAwaitsRedeliveryIsFound(t *testing.T) {
 	t.Parallel()
 	r := &guardRig{T: t, dir: t.TempDir()}

@@ -173,7 +173,7 @@ func readChunks(from io.Reader, use func(chunk []byte) error) error {
 // the server has closed the connection, because its last output can contain the reason.
 func (r *relay) upload(ctx context.Context, server *clientInput, client net.Conn) error {
 	watch, held := inputWatch{relay: r, client: server}, 0
-	input := scanner{started: watch.message, response: watch.payload}
+	input := scanner{selects: watch.line, started: watch.message, response: watch.payload}
 	pass := func(chunk []byte) error {
 		if err := input.scan(chunk); err != nil {
 			return err
