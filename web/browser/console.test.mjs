@@ -243,8 +243,9 @@ test('the messages of an address show as they come', async () => {
   await accessible('the messages of an address')
 })
 
-test('what waits for an address shows in its mailbox', async () => {
+test('what waits for an address shows in its mailbox', async (t) => {
   const silent = createServer(() => {}) // a server of functions that does not answer
+  t.after(() => silent.close().closeAllConnections())
   await new Promise((done) => silent.listen(0, '127.0.0.1', () => done(undefined)))
   const { port } = /** @type {import('node:net').AddressInfo} */ (silent.address())
   writeFileSync(join(dir, 'late.yaml'), `pipeline: late\ncheckpoint: {interval: 200ms}\nfunctions:\n  remote:\n    - {types: late/*, url: "http://127.0.0.1:${port}", call_timeout: 1h}\n`)
@@ -261,9 +262,7 @@ test('what waits for an address shows in its mailbox', async () => {
   await page.getByText('Copy value').waitFor()
   await accessible('the mailbox of an address')
   await page.goto('about:blank') // the page would keep watching the deleted function
-  run('pipeline', 'delete', 'late', '--yes')
-  silent.closeAllConnections()
-  silent.close()
+  run('pipeline', 'delete', 'late', '--yes', '--accept-data-loss')
 })
 
 test('a worker shows what it takes of its machine, and its log', async () => {
