@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/format/textfile"
 )
 
@@ -86,6 +87,9 @@ func goldenRows(rows []TestRow, want []goldenRow, markRetractions bool) ([]golde
 		if fields, isObject := bytes.CutPrefix(r.Line, []byte(`{"`)); isObject && r.Retracts && markRetractions {
 			r.Line = append([]byte(`{"`+retractsField+`":true,"`), fields...)
 		}
+		if r.Sink == DeadLettersSink {
+			r.Line = letterTime.ReplaceAll(r.Line, nil)
+		}
 		g, err := parseGoldenLine(r.Line)
 		if err != nil {
 			return nil, fmt.Errorf("cannot parse the output of sink %s: %w", r.Sink, err)
@@ -111,6 +115,9 @@ func goldenRows(rows []TestRow, want []goldenRow, markRetractions bool) ([]golde
 	}
 	return got, nil
 }
+
+// letterTime matches the wall-clock time of a dead letter, which differs in each run.
+var letterTime = lazyregexp.New(`,"time":"[^"]*"`)
 
 // compareGolden lists what is missing (-) and what is too much (+).
 func compareGolden(want, got []goldenRow) string {

@@ -255,10 +255,17 @@ test("the branches of workflows behave as in the harness", { skip }, (t) => {
     { "@clock": "2000-01-01T02:00:00Z" },
     ...all.map(([scenario]) => ({ "@send": `branches/main/${scenario}`, "@typename": "branches/bid", n: 7 })),
   ])
-  write(
-    "expected.jsonl",
-    all.flatMap(([scenario, [expected]]) => expected.split(", ").map((line) => ({ "@output": "log", "@key": scenario, line }))),
-  )
+  const bid = { caller_type: null, caller_id: null, typename: "branches/bid", value: btoa('{"n":7}') }
+  const origin = { pipeline: "branches", operator: "branches/main", task: 0, topic: null, partition: null, sequence: null, row: null }
+  const unreceived = ["earliest", "losers", "loserAwaitedAgain", "limitedSaga", "lateCatch"] // these never await their bid
+  const reason = "no handler has awaited the signal for seven days"
+  write("expected.jsonl", [
+    ...all.flatMap(([scenario, [expected]]) => expected.split(", ").map((line) => ({ "@output": "log", "@key": scenario, line }))),
+    ...unreceived.map((id) => {
+      const value = btoa(JSON.stringify({ type: "branches/main", id, ...bid }))
+      return { "@output": "dead_letters", ...origin, reason, key: null, value, decoded: true }
+    }),
+  ])
   const args = ["test", work, "--pipeline", join(here, "projects/branches/pipeline.yaml")]
   const env = { ...process.env, WEIR_JAVASCRIPT: join(bin, "javascript.wasm") }
   const done = spawnSync(join(bin, "weir"), args, { encoding: "utf8", timeout: 300_000, env })
