@@ -73,9 +73,8 @@ static const struct { const char *name, *text; size_t n; } files[] = {
 typedef struct state {
     shape of, key; /* key: of a map */
     weir_buf begin; /* the initial value of a key, which is not stored */
-    JSValue *slots; /* values of this call */
-    uint32_t cap;
-    bool touched; /* by the current row */
+    JSValue value; /* of the current row, if it is touched */
+    bool touched;
 } state;
 
 typedef struct function {
@@ -205,24 +204,16 @@ static JSValue call_handler(JSValueConst handler, int count, JSValueConst *argum
 
 /* ---- Running ---- */
 
-/* Returns the state object of the current key. Its slot owns it. */
+/* Returns the state object of the current row, which the state owns. Each row decodes its own, because whatever is not stored,
+ * such as an undeclared property or an object's identity, must not depend on which rows share a call. */
 static JSValue state_of(weir_ctx *c, function *f, uint32_t index) {
     state *s = &f->states[index];
+    if (s->touched) return s->value;
     if (c->slot >= c->slots) return JS_ThrowTypeError(js, "broadcast rows have no key and cannot access keyed state");
-    if (c->slots > s->cap) {
-        JSValue *slots = js_realloc(js, s->slots, c->slots * sizeof *slots);
-        if (!slots) return JS_EXCEPTION;
-        for (uint32_t i = s->cap; i < c->slots; i++) slots[i] = JS_UNDEFINED;
-        s->slots = slots;
-        s->cap = c->slots;
-    }
-    s->touched = true;
-    JSValue *v = &s->slots[c->slot];
-    if (!JS_IsUndefined(*v)) return *v;
     const weir_bytes *stored = weir_get(weir_bytes, c, index);
-    JSValue new = stored ? struct_get(&s->of, *stored) : zero_of(&s->of);
-    if (!JS_IsException(new)) *v = new;
-    return new;
+    s->value = stored ? struct_get(&s->of, *stored) : zero_of(&s->of);
+    s->touched = !JS_IsException(s->value);
+    return s->value;
 }
 
 /* Writes what a handler has changed. */
@@ -230,26 +221,15 @@ static bool state_keep(weir_ctx *c, function *f, uint32_t index) {
     state *s = &f->states[index];
     weir_buf *row = &f->scratch;
     row->n = 0;
-    state_rounded = false;
-    if (!nested_put(&s->of, s->slots[c->slot], row)) return refuse(&s->of, s->slots[c->slot]), false;
+    if (!nested_put(&s->of, s->value, row)) return refuse(&s->of, s->value), false;
     state_row_store(c, index, weir_buf_bytes(row), weir_buf_bytes(&s->begin));
-    if (state_rounded) { /* the key's next row must see the stored value, as it would in another batch */
-        JS_FreeValue(js, s->slots[c->slot]);
-        s->slots[c->slot] = JS_UNDEFINED;
-    }
     return true;
 }
 
 static void begin_call(weir_ctx *c, function *f) {
     now = c;
     here = f;
-    if (c->cause) return;
-    calls++; /* keys have other slots than before */
-    for (uint32_t i = 0; i < f->state_count; i++)
-        for (uint32_t k = 0; k < f->states[i].cap; k++) {
-            JS_FreeValue(js, f->states[i].slots[k]);
-            f->states[i].slots[k] = JS_UNDEFINED;
-        }
+    if (!c->cause) calls++;
 }
 
 static bool answer_put(weir_ctx *c, function *f, JSValueConst answer, JSValueConst row) {
@@ -278,18 +258,13 @@ static void run(weir_ctx *c, JSValueConst handler, bool fired) {
     for (uint32_t i = 0; i < f->state_count; i++) {
         state *s = &f->states[i];
         if (!s->touched) continue;
-        s->touched = false;
         if (done) done = state_keep(c, f, i);
+        s->touched = false;
+        JS_FreeValue(js, s->value);
     }
     if (!done) {
         if (c->failed) JS_FreeValue(js, JS_GetException(js)); /* the failure already has a reason */
         else weir_fail_bytes(c, take_trouble(f->declared));
-        for (uint32_t i = 0; i < f->state_count; i++) { /* undo the row's changes */
-            state *s = &f->states[i];
-            if (c->slot >= s->cap) continue;
-            JS_FreeValue(js, s->slots[c->slot]);
-            s->slots[c->slot] = JS_UNDEFINED;
-        }
     }
     JS_FreeValue(js, answer);
     JS_FreeValue(js, arguments[0]);
@@ -326,7 +301,7 @@ static JSValue column_from(const weir_col *k, const shape *s, uint32_t from, uin
     }
     JSValue array = JS_NewArray(js);
     for (uint32_t i = 0; i < n; i++)
-        if (!array_add(array, i, column_get(k, from + i, s))) return JS_FreeValue(js, array), JS_EXCEPTION;
+        if (!engine_push(js, array, column_get(k, from + i, s))) return JS_FreeValue(js, array), JS_EXCEPTION;
     return array;
 }
 
@@ -504,7 +479,7 @@ HOST(do_fact) {
         if (now->keys.columns == 1) return column_get(&now->keys.nodes[0], now->slot, here->key.kids);
         JSValue key = JS_NewArray(js);
         for (uint32_t i = 0; i < now->keys.columns; i++)
-            if (!array_add(key, i, column_get(&now->keys.nodes[i], now->slot, &here->key.kids[i]))) return JS_FreeValue(js, key), JS_EXCEPTION;
+            if (!engine_push(js, key, column_get(&now->keys.nodes[i], now->slot, &here->key.kids[i]))) return JS_FreeValue(js, key), JS_EXCEPTION;
         return key;
     }
     default: return JS_NewString(js, kinds[weir_kind(now) & 3]);
@@ -651,7 +626,7 @@ HOST(scan_next) {
     JSValue v = more ? hosted_value(&s->of->of, s->pages.value) : JS_UNDEFINED, step = JS_NewObject(js);
     if (more && s->of->key.kind && !JS_IsException(v)) {
         JSValue entry = JS_NewArray(js);
-        bool whole = array_add(entry, 0, mapkey_from(&s->of->key, s->pages.key)) && array_add(entry, 1, v);
+        bool whole = engine_push(js, entry, mapkey_from(&s->of->key, s->pages.key)) && engine_push(js, entry, v);
         if (!whole) JS_FreeValue(js, entry);
         v = whole ? entry : JS_EXCEPTION;
     }

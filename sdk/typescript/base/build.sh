@@ -48,24 +48,25 @@ if [ ! "$objects" -nt "$source/quickjs.c" ] || [ -n "$(find "$here/build.sh" "$h
         -e 's/js_add_slow(ctx, sp)/add_mixed(ctx, sp)/' -e 's/define JS_PROP_INITIAL_SIZE 2/define JS_PROP_INITIAL_SIZE 4/' \
         -e 's/= js_Date_parse(/= date_parse(/' -e 's/1, js_Date_parse /1, date_parse /' \
         -e 's/js_array_cmp_generic, &asc/compare_elements, \&asc/' -e 's/obj = JS_ParseJSON(/obj = json_parse(/' \
+        -e 's/"flags", js_regexp_get_flags/"flags", regexp_flags/' -e 's/1, js_regexp_test /1, regexp_test /' \
+        -e 's/2, js_regexp_Symbol_replace /2, regexp_replace /' -e 's/2, js_regexp_Symbol_split /2, regexp_split /' \
         -e 's/BOOL is_handled;/int64_t settled_at; &/' \
         -e 's/s->promise_state = JS_PROMISE_FULFILLED + is_reject;/& s->settled_at = ++settled_promises;/' \
         -e '/^static int js_bigint_float64_cmp/,/^}/s/if (f < e)/return (f < e) != a_sign ? -1 : 1; &/' \
         "$source/quickjs.c" >"$work/headers/patched.c"
     compile -c -o "$objects" "$here/engine.c"
 fi
-sed -f "$here/regexp.sed" "$source/libregexp.c" >"$work/headers/regexp.c"
-if [ "$(grep -c CORRECTED "$work/headers/regexp.c")" != 5 ]; then
+sed -f "$here/regexp.sed" "$source/libregexp.c" >"$work/headers/corrected.c"
+if [ "$(grep -c CORRECTED "$work/headers/corrected.c")" != 10 ]; then
     echo "regexp.sed does not match libregexp.c of QuickJS $(cat "$source/VERSION"); use version 2025-04-26" >&2
     exit 1
 fi
-objects="$objects $work/headers/regexp.c"
 for name in libunicode cutils dtoa; do
     object=$work/$name.o
     if [ ! "$object" -nt "$here/build.sh" ] || [ ! "$object" -nt "$source/$name.c" ]; then compile -c -o "$object" "$source/$name.c"; fi
     objects="$objects $object"
 done
 # shellcheck disable=SC2086 # one word for each object
-compile -mexec-model=reactor -Wl,-z,stack-size=2097152 -Wl,--strip-debug -Wl,--gc-sections -o "$out" "$here/bridge.c" $objects -lm
+compile -mexec-model=reactor -Wl,-z,stack-size=2097152 -Wl,--strip-debug -Wl,--gc-sections -o "$out" "$here/bridge.c" "$here/regexp.c" $objects -lm
 cp "$source/LICENSE" "$(dirname "$out")/LICENSE.quickjs"
 echo "$out: $(($(wc -c <"$out") / 1000)) kB, QuickJS $(cat "$source/VERSION")"

@@ -13,6 +13,8 @@ static int add_mixed(JSContext *ctx, JSValue *sp);
 static JSValue json_parse(JSContext *ctx, const char *text, size_t size, const char *name);
 static JSValue date_parse(JSContext *ctx, JSValueConst this_val, int argc, JSValueConst *argv);
 static int compare_elements(const void *a, const void *b, void *opaque);
+static JSValue regexp_flags(JSContext *ctx, JSValueConst rx);
+static JSCFunction regexp_test, regexp_replace, regexp_split;
 static int64_t settled_promises;
 
 #include "patched.c"
@@ -151,7 +153,13 @@ static int add_mixed(JSContext *ctx, JSValue *sp) {
     return js_add_slow(ctx, sp);
 }
 
+#include "regexpmethods.h"
+
 /* ---- Values ---- */
+
+int engine_push(JSContext *ctx, JSValueConst array, JSValue v) {
+    return !JS_IsException(v) && add_fast_array_element(ctx, JS_VALUE_GET_OBJ(array), v, JS_PROP_THROW) > 0;
+}
 
 JSValue engine_new_ascii(JSContext *ctx, const char *p, uint32_t n) { return js_new_string8_len(ctx, p, (int)n); }
 

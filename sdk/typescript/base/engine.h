@@ -7,6 +7,9 @@ JSRuntime *engine_new_runtime(void);
 /* Returns a string of ASCII or Latin-1 characters. */
 JSValue engine_new_ascii(JSContext *ctx, const char *p, uint32_t n);
 
+/* Appends to a new array that no script can reach, and takes ownership of v, which can be an exception. Returns 0 if it fails. */
+int engine_push(JSContext *ctx, JSValueConst array, JSValue v);
+
 /* A model is a plain object with data properties that no script can reach. Objects that get the same properties in the
  * same order share its layout, so their values can be accessed by position. */
 

@@ -11,3 +11,10 @@ s|ret = re_emit_range(s, cr);|ret = s->ignore_case \&\& s->is_unicode \&\& cr_re
 
 # Each repetition of a group resets the captures inside it.
 s|add_zero_advance_check = re_need_check_advance(|if (quant_max > 1 \&\& last_capture_count != s->capture_count) { if (dbuf_insert(\&s->byte_code, last_atom_start, 3)) goto out_of_memory; uint8_t *reset = s->byte_code.buf + last_atom_start; reset[0] = REOP_save_reset, reset[1] = last_capture_count, reset[2] = s->capture_count - 1; } /* CORRECTED */ &|
+
+# The shortcuts of regexp.c, which are marked likewise.
+s|define RE_HEADER_LEN 7|define RE_HEADER_LEN (7 + STARTS_BYTES) /* CORRECTED */|
+s|dbuf_put_u32(&s->byte_code, 0); /. bytecode length ./|& dbuf_put(\&s->byte_code, no_starts, STARTS_BYTES); /* CORRECTED */|
+s|^    \*plen = s->byte_code.size;|& find_starts(s->byte_code.buf); /* CORRECTED */|
+s|ret = lre_exec_backtrack(s, capture, stack_buf|ret = /* CORRECTED */ search(s, capture, stack_buf|
+s|^ *q = 0;|& run r = match_run(s, pc1, pc, cptr, quant_min, quant_max); if (r.end) cptr = r.end, q = r.count; else /* CORRECTED */|

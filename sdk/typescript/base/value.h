@@ -290,11 +290,6 @@ static JSValue map_of(JSValue flat) {
     return map;
 }
 
-/* Appends to an array, and takes ownership of v. */
-static inline bool array_add(JSValueConst array, uint32_t i, JSValue v) {
-    return !JS_IsException(v) && JS_DefinePropertyValueUint32(js, array, i, v, JS_PROP_C_W_E) >= 0;
-}
-
 /* Returns value i of a column. The host validates its frames, but offsets are checked again because they are addresses. */
 static JSValue column_get(const weir_col *k, uint32_t i, const shape *s) {
     if (s->nullable && !weirp_valid(k, i)) return JS_NULL;
@@ -326,10 +321,9 @@ static JSValue column_get(const weir_col *k, uint32_t i, const shape *s) {
         if (!weir_range(k, i, &from, &to)) break;
         v = JS_NewArray(js);
         for (uint32_t at = from; whole && at < to; at++) { /* of a map, k + 1 is the struct of key and value */
-            uint32_t n = at - from;
-            if (k->type == WEIR_LIST) whole = array_add(v, n, column_get(k + 1, at, s->kids));
-            else whole = array_add(v, 2 * n, column_get(k + 2, at, &s->kids[0])) &&
-                         array_add(v, 2 * n + 1, column_get(k + 2 + k[2].span, at, &s->kids[1]));
+            if (k->type == WEIR_LIST) whole = engine_push(js, v, column_get(k + 1, at, s->kids));
+            else whole = engine_push(js, v, column_get(k + 2, at, &s->kids[0])) &&
+                         engine_push(js, v, column_get(k + 2 + k[2].span, at, &s->kids[1]));
         }
         if (!whole) return JS_FreeValue(js, v), JS_EXCEPTION;
         return k->type == WEIR_LIST ? v : map_of(v);
@@ -506,18 +500,6 @@ static bool nested_put(const shape *s, JSValueConst v, weir_buf *to) {
     return put;
 }
 
-/* Set by state_put if the stored value can differ from the script's. */
-static bool state_rounded;
-
-static bool is_rounded(const shape *s, JSValueConst v, const scalar *x) {
-    double ms;
-    switch (s->kind) {
-    case WEIR_FLOAT32: return (float)x->f != x->f;
-    case WEIR_TIMESTAMP: return !JS_IsNumber(v) || JS_ToFloat64(js, &ms, v) || ms != (double)x->i / 1000;
-    default: return s->kind == WEIR_DECIMAL || s->kind == WEIR_DATE32;
-    }
-}
-
 static bool state_put(const shape *s, JSValueConst v, weir_buf *to) {
     if (s->kind >= WEIR_LIST) {
         weir_buf inner = {NULL, 0, 0, false};
@@ -530,7 +512,6 @@ static bool state_put(const shape *s, JSValueConst v, weir_buf *to) {
     scalar x;
     bool put = scalar_of(s, v, &x);
     float f = (float)x.f;
-    state_rounded |= put && is_rounded(s, v, &x);
     if (put) switch (s->kind) {
     case WEIR_FLOAT32: weir_put(to, &f, 4); break;
     case WEIR_FLOAT64: weir_put(to, &x.f, 8); break;
@@ -616,7 +597,7 @@ static JSValue nested_get(const shape *s, weir_bytes inner) {
     JSValue v = JS_NewArray(js);
     if (s->kind == WEIR_MAP) n *= 2;
     for (uint32_t i = 0; i < n; i++)
-        if (!array_add(v, i, element_get(&s->kids[s->kind == WEIR_MAP ? i & 1 : 0], &inner))) return JS_FreeValue(js, v), JS_EXCEPTION;
+        if (!engine_push(js, v, element_get(&s->kids[s->kind == WEIR_MAP ? i & 1 : 0], &inner))) return JS_FreeValue(js, v), JS_EXCEPTION;
     return s->kind == WEIR_MAP ? map_of(v) : v;
 }
 

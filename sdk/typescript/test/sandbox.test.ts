@@ -8,6 +8,7 @@ import { type TestContext, test } from "node:test"
 import type { Of } from "weir"
 import { harness } from "weir/testing"
 import { scenarios } from "./projects/branches/branches.ts"
+import { habits } from "./projects/habits/habits.ts"
 import { again, type Trip } from "./projects/types/types_of_all.ts"
 import * as web from "./projects/web/web.ts"
 
@@ -134,6 +135,18 @@ test("all types match in the sandbox and the harness", { skip }, () => {
   assert.deepEqual(sorted(out.out ?? []), sorted(want))
   const known = h.rows("known").map((row) => JSON.stringify({ ...row, days: row.days.map(day) }, plain))
   assert.deepEqual(sorted(out.known ?? []), sorted(known))
+})
+
+test("a row finds the stored state, whichever rows share its call", { skip }, () => {
+  let seed = 1
+  const below = (n: number) => {
+    seed = (seed * 48271) % 2147483647
+    return seed % n
+  }
+  const steps = Array.from({ length: 3000 }, () => ({ key: below(100), habit: below(habits.length) }))
+  const { out, said } = run("habits", steps, "out")
+  assert.deepEqual(out.dead_letters, [], said)
+  assert.deepEqual(sorted(out.out ?? []), sorted(run("habits in a process", steps, "out").out.out ?? []))
 })
 
 test("a harmful row fails only itself", { skip }, () => {

@@ -4,6 +4,7 @@ import { map } from "weir"
 import { bufferCalls } from "./buffers.ts"
 import { encodings, hashes } from "./bytes.ts"
 import { DATE_STRINGS } from "./dates.ts"
+import { regexpCalls } from "./regexps.ts"
 
 function attempt(f: () => unknown) {
   try {
@@ -36,6 +37,7 @@ const FORMATS: [string, Intl.DateTimeFormatOptions][] = [
 export const groups: Record<string, () => unknown[]> = {
   ...Object.fromEntries(Array.from({ length: 10 }, (_, i) => [`buffers${i}`, () => bufferCalls(i + 1, attempt)])),
   ...Object.fromEntries(["md5", "sha1", "sha224", "SHA-256", "sha384", "RSA-SHA512"].map((name) => [name, () => hashes(name, attempt)])),
+  ...Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`regexps${i}`, () => regexpCalls(1000 * i + 1, attempt)])),
   generatedEncodings: () => encodings(attempt),
   parsedDates: () => DATE_STRINGS.map((text) => `${text}: ${Date.parse(text)} ${new Date(text).getTime()}`),
   parsedJSON: () =>
