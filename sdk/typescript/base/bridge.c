@@ -623,17 +623,14 @@ HOST(scan_next) {
     if (!s || !in_call()) return JS_EXCEPTION;
     if (s->call != calls) return JS_ThrowTypeError(js, "a state iterator is valid only while its row is being processed");
     bool more = weir_scan_next(&s->pages);
-    JSValue v = more ? hosted_value(&s->of->of, s->pages.value) : JS_UNDEFINED, step = JS_NewObject(js);
+    JSValue v = more ? hosted_value(&s->of->of, s->pages.value) : JS_UNDEFINED;
     if (more && s->of->key.kind && !JS_IsException(v)) {
         JSValue entry = JS_NewArray(js);
         bool whole = engine_push(js, entry, mapkey_from(&s->of->key, s->pages.key)) && engine_push(js, entry, v);
         if (!whole) JS_FreeValue(js, entry);
         v = whole ? entry : JS_EXCEPTION;
     }
-    if (JS_IsException(v)) return JS_FreeValue(js, step), JS_EXCEPTION;
-    JS_SetPropertyStr(js, step, "value", v);
-    JS_SetPropertyStr(js, step, "done", JS_NewBool(js, !more));
-    return step;
+    return JS_IsException(v) ? v : engine_new_step(js, v, !more);
 }
 
 HOST(do_log) {
@@ -814,7 +811,7 @@ static bool start(void) {
     static const JSClassDef scans = {.class_name = "Scan", .finalizer = scan_free};
     JS_NewClassID(&scan_class);
     if (JS_NewClass(rt, scan_class, &scans)) return false;
-    JSValue proto = JS_NewObject(js);
+    JSValue proto = engine_new_iterator(js);
     JS_SetPropertyStr(js, proto, "next", JS_NewCFunction(js, scan_next, "next", 0));
     JS_SetClassProto(js, scan_class, proto);
     return true;

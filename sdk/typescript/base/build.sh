@@ -50,6 +50,8 @@ if [ ! "$objects" -nt "$source/quickjs.c" ] || [ -n "$(find "$here/build.sh" "$h
         -e 's/js_array_cmp_generic, &asc/compare_elements, \&asc/' -e 's/obj = JS_ParseJSON(/obj = json_parse(/' \
         -e 's/"flags", js_regexp_get_flags/"flags", regexp_flags/' -e 's/1, js_regexp_test /1, regexp_test /' \
         -e 's/2, js_regexp_Symbol_replace /2, regexp_replace /' -e 's/2, js_regexp_Symbol_split /2, regexp_split /' \
+        -e 's/JS_DefinePropertyValueValue(ctx, this_obj, JS_New/define_element(ctx, this_obj, JS_New/' \
+        -e 's/JS_TryGetPropertyInt64(ctx, /try_element(ctx, /' \
         -e 's/BOOL is_handled;/int64_t settled_at; &/' \
         -e 's/s->promise_state = JS_PROMISE_FULFILLED + is_reject;/& s->settled_at = ++settled_promises;/' \
         -e '/^static int js_bigint_float64_cmp/,/^}/s/if (f < e)/return (f < e) != a_sign ? -1 : 1; &/' \

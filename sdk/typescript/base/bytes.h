@@ -1,6 +1,8 @@
 /* The functions of Native in ../web/native.ts, whose loops over bytes would be slow in the interpreter. */
 #include "digest.h"
 
+int unicode_from_utf8(const uint8_t *p, int max_len, const uint8_t **next); /* of QuickJS */
+
 /* A conversion writes at most the given multiple of its input's length plus 4 bytes, and returns how many it has written. */
 typedef struct conversion {
     size_t (*write)(uint8_t *to, const uint8_t *from, size_t n);
@@ -73,8 +75,18 @@ static size_t from_base64(uint8_t *to, const uint8_t *from, size_t n) {
     return written;
 }
 
+static size_t from_percent(uint8_t *to, const uint8_t *from, size_t n) {
+    size_t written = 0;
+    for (size_t i = 0; i < n; i++, written++) {
+        if (from[i] == '%' && i + 2 < n && from_hex(to + written, from + i + 1, 2)) i += 2;
+        else to[written] = from[i];
+    }
+    return written;
+}
+
 static const conversion conversions[] = {
     {to_latin1, 1, true}, {from_latin1, 1, false}, {to_hex, 2, true}, {from_hex, 1, false}, {to_base64, 2, true}, {from_base64, 1, false},
+    {from_percent, 1, false},
 };
 
 /* The longest string of QuickJS. */
@@ -88,7 +100,7 @@ static JSValue convert(JSContext *ctx, JSValueConst self, int argc, JSValueConst
     if (c->makes_text) {
         if (!bytes_of(argv[0], &input)) return JS_ThrowTypeError(ctx, "expected a Uint8Array");
         n = input.b.n;
-    } else if (!(input.b.p = input.text = JS_ToCStringLen2(ctx, &n, argv[0], true))) {
+    } else if (!(input.b.p = input.text = JS_ToCStringLen2(ctx, &n, argv[0], c->write == from_latin1))) {
         return JS_EXCEPTION;
     }
     JSValue result = JS_EXCEPTION;
@@ -102,6 +114,17 @@ static JSValue convert(JSContext *ctx, JSValueConst self, int argc, JSValueConst
     js_free(ctx, out);
     scalar_end(&input);
     return result;
+}
+
+static JSValue to_text(JSContext *ctx, JSValueConst self, int argc, JSValueConst *argv) {
+    (void)self, (void)argc;
+    scalar input;
+    if (!bytes_of(argv[0], &input)) return JS_ThrowTypeError(ctx, "expected a Uint8Array");
+    for (const uint8_t *p = (const uint8_t *)input.b.p, *end = p + input.b.n; p < end;) {
+        int c = *p < 0x80 ? *p++ : unicode_from_utf8(p, (int)(end - p), &p);
+        if (c < 0 || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff)) return JS_UNDEFINED;
+    }
+    return JS_NewStringLen(ctx, input.b.p, input.b.n);
 }
 
 static JSValue digest_parts(JSContext *ctx, JSValueConst self, int argc, JSValueConst *argv) {
@@ -127,5 +150,6 @@ static const JSCFunctionListEntry native_functions[] = {
     JS_CFUNC_MAGIC_DEF("toLatin1", 1, convert, 0), JS_CFUNC_MAGIC_DEF("fromLatin1", 1, convert, 1),
     JS_CFUNC_MAGIC_DEF("toHex", 1, convert, 2),    JS_CFUNC_MAGIC_DEF("fromHex", 1, convert, 3),
     JS_CFUNC_MAGIC_DEF("toBase64", 1, convert, 4), JS_CFUNC_MAGIC_DEF("fromBase64", 1, convert, 5),
+    JS_CFUNC_MAGIC_DEF("fromPercent", 1, convert, 6), JS_CFUNC_DEF("toText", 1, to_text),
     JS_CFUNC_DEF("digest", 2, digest_parts),
 };

@@ -9,6 +9,8 @@ SHORTCUT void piece_free(JSMallocState *s, void *p);
 SHORTCUT JSValue get_field(JSContext *ctx, JSValueConst object, JSAtom name);
 SHORTCUT int put_field(JSContext *ctx, JSValueConst object, JSAtom name, JSValue v, JSValueConst receiver, int flags);
 static int define_field(JSContext *ctx, JSValueConst object, JSAtom name, JSValue v, int flags);
+static int define_element(JSContext *ctx, JSValueConst object, JSValue index, JSValue v, int flags);
+static int try_element(JSContext *ctx, JSValueConst object, int64_t index, JSValue *v);
 static int add_mixed(JSContext *ctx, JSValue *sp);
 static JSValue json_parse(JSContext *ctx, const char *text, size_t size, const char *name);
 static JSValue date_parse(JSContext *ctx, JSValueConst this_val, int argc, JSValueConst *argv);
@@ -143,6 +145,26 @@ static int define_field(JSContext *ctx, JSValueConst object, JSAtom name, JSValu
     return TRUE;
 }
 
+/* Returns an array that has no holes and only plain elements, or NULL. */
+SHORTCUT JSObject *dense_array(JSValueConst v) {
+    JSObject *p = JS_VALUE_GET_OBJ(v);
+    return JS_IsObject(v) && p->class_id == JS_CLASS_ARRAY && p->fast_array ? p : NULL;
+}
+
+static int define_element(JSContext *ctx, JSValueConst object, JSValue index, JSValue v, int flags) {
+    JSObject *p = dense_array(object);
+    BOOL appends = p && p->extensible && JS_VALUE_GET_TAG(index) == JS_TAG_INT && (uint32_t)JS_VALUE_GET_INT(index) == p->u.array.count;
+    if (appends && (flags & JS_PROP_C_W_E) == JS_PROP_C_W_E) return add_fast_array_element(ctx, p, v, flags);
+    return JS_DefinePropertyValueValue(ctx, object, index, v, flags);
+}
+
+static int try_element(JSContext *ctx, JSValueConst object, int64_t index, JSValue *v) {
+    JSObject *p = dense_array(object);
+    if (!p || (uint64_t)index >= p->u.array.count) return JS_TryGetPropertyInt64(ctx, object, index, v);
+    *v = JS_DupValue(ctx, p->u.array.u.values[index]);
+    return TRUE;
+}
+
 /* Adds the two values on top of the stack, which are often a float and an integer. */
 static int add_mixed(JSContext *ctx, JSValue *sp) {
     JSValue a = sp[-2], b = sp[-1];
@@ -160,6 +182,10 @@ static int add_mixed(JSContext *ctx, JSValue *sp) {
 int engine_push(JSContext *ctx, JSValueConst array, JSValue v) {
     return !JS_IsException(v) && add_fast_array_element(ctx, JS_VALUE_GET_OBJ(array), v, JS_PROP_THROW) > 0;
 }
+
+JSValue engine_new_iterator(JSContext *ctx) { return JS_NewObjectProto(ctx, ctx->iterator_proto); }
+
+JSValue engine_new_step(JSContext *ctx, JSValue v, int done) { return js_create_iterator_result(ctx, v, done); }
 
 JSValue engine_new_ascii(JSContext *ctx, const char *p, uint32_t n) { return js_new_string8_len(ctx, p, (int)n); }
 

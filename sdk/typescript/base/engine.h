@@ -10,6 +10,12 @@ JSValue engine_new_ascii(JSContext *ctx, const char *p, uint32_t n);
 /* Appends to a new array that no script can reach, and takes ownership of v, which can be an exception. Returns 0 if it fails. */
 int engine_push(JSContext *ctx, JSValueConst array, JSValue v);
 
+/* Returns an object that inherits the methods of all iterators. */
+JSValue engine_new_iterator(JSContext *ctx);
+
+/* Returns the result of an iterator's next method, and takes ownership of v. */
+JSValue engine_new_step(JSContext *ctx, JSValue v, int done);
+
 /* A model is a plain object with data properties that no script can reach. Objects that get the same properties in the
  * same order share its layout, so their values can be accessed by position. */
 

@@ -292,7 +292,7 @@ class StoredMap {
   }
 
   [Symbol.iterator]() {
-    return steps(this.run.scan(this.at))
+    return this.run.scan(this.at)
   }
 }
 
@@ -314,13 +314,8 @@ class StoredList {
   }
 
   [Symbol.iterator]() {
-    return steps(this.run.scan(this.at))
+    return this.run.scan(this.at)
   }
-}
-
-/** Adds the standard iterator methods to a plain iterator. @param {Iterator<any>} from */
-function* steps(from) {
-  for (let step = from.next(); !step.done; step = from.next()) yield step.value
 }
 
 /** Declares a row, so that an error in it is reported at its declaration. @param {any} columns */

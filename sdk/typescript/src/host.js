@@ -12,7 +12,7 @@
  * @property {(state: number, key: any, value: any) => void} put undefined removes the entry
  * @property {(state: number, value: any) => void} append
  * @property {(state: number) => void} clear
- * @property {(state: number) => Iterator<any>} scan
+ * @property {(state: number) => IterableIterator<any>} scan
  * @property {(encoded: Uint8Array) => Uint8Array | undefined} request returns the response, if it has arrived
  * @property {(encoded: string | Uint8Array) => void} issue is like request for a step of a workflow
  * @property {() => any} next returns the head of the next completion with its `body`, or undefined

@@ -80,7 +80,8 @@ const methods = {
     return search(1).call(this, value, ...rest) >= 0
   },
   toString(this: Uint8Array, encoding?: string, start = 0, end = this.length) {
-    return encodingOf(encoding).decode(bytesOf(this).subarray(Math.max(start, 0), Math.max(end, 0)))
+    const whole = start === 0 && end === this.length
+    return encodingOf(encoding).decode(whole ? this : bytesOf(this).subarray(Math.max(start, 0), Math.max(end, 0)))
   },
   toJSON(this: Uint8Array) {
     return { type: "Buffer", data: [...this] }

@@ -11,7 +11,7 @@ const codeUnits = (text: string) => Uint16Array.from({ length: text.length }, (_
 
 export const utf8: Encoding = {
   encode: (text) => encoder.encode(text),
-  decode: (bytes) => decoder.decode(bytes),
+  decode: (bytes) => native.toText(bytes) ?? decoder.decode(bytes),
 }
 const encoder = new TextEncoder()
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true })
@@ -35,7 +35,7 @@ export const ENCODINGS = new Map(
     "ucs-2": utf16le,
     latin1,
     binary: latin1,
-    ascii: { ...latin1, decode: (bytes) => latin1.decode(bytes.map((byte) => byte & 127)) },
+    ascii: { ...latin1, decode: (bytes) => latin1.decode(Uint8Array.from(bytes, (byte) => byte & 127)) },
     hex,
     base64,
     base64url: { ...base64, decode: (bytes) => base64.decode(bytes).replaceAll("=", "").replaceAll("+", "-").replaceAll("/", "_") },
@@ -43,7 +43,7 @@ export const ENCODINGS = new Map(
 )
 
 export function encodingOf(name: unknown) {
-  const encoding = name ? ENCODINGS.get(`${name}`.toLowerCase()) : utf8
+  const encoding = name ? (ENCODINGS.get(name as string) ?? ENCODINGS.get(`${name}`.toLowerCase())) : utf8
   if (!encoding) throw new TypeError(`Unknown encoding: ${name}`)
   return encoding
 }

@@ -52,9 +52,8 @@ export class TextEncoder {
 type Decode = (bytes: Uint8Array, invalid: () => string) => [text: string, used: number]
 
 const decodeUTF8: Decode = (bytes, invalid) => {
-  // The runtime replaces all invalid sequences except surrogates, which start with 0xed.
-  let text = nativeDecoder.decode(bytes)
-  if (!text.includes("\ufffd") && !bytes.includes(0xed)) return [text, bytes.length]
+  let text = native.toText(bytes)
+  if (text !== undefined) return [text, bytes.length]
   text = ""
   let valid = 0 // the start of the current run of valid characters
   let at = 0
@@ -121,6 +120,9 @@ export class TextDecoder {
   }
 
   decode(data: ArrayBufferLike | ArrayBufferView = NO_BYTES, options?: { stream?: boolean }) {
+    const fresh = this.#decode === decodeUTF8 && !options && !this.#started && !this.#pending.length
+    const whole = fresh && data instanceof Uint8Array && native.toText(data)
+    if (whole && whole[0] !== "\ufeff") return whole
     const bytes = this.#pending.length ? Uint8Array.from([...this.#pending, ...bytesOf(data)]) : bytesOf(data)
     const started = this.#started
     this.#pending = NO_BYTES

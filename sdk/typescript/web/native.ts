@@ -10,6 +10,10 @@ interface Native {
   toBase64(bytes: Uint8Array): string
   /** Accepts both alphabets, skips other characters, and stops at the padding. */
   fromBase64(text: string): Uint8Array
+  /** Encodes a well-formed string in UTF-8, and decodes each percent sign with two hexadecimal digits. */
+  fromPercent(text: string): Uint8Array
+  /** Decodes UTF-8, or returns undefined if it is invalid. */
+  toText(bytes: Uint8Array): string | undefined
   /** Hashes the concatenation of bytes and of strings in UTF-8. */
   digest(algorithm: number, parts: (string | Uint8Array)[]): Uint8Array
 }

@@ -8,8 +8,12 @@ type Pair = [string, string]
 const encodeForm = percentEncoder("!-)+,/:-@[-^`{-~")
 
 function parseForm(text: string) {
-  const pairs = text.split("&").filter(Boolean)
-  return pairs.map((pair) => parser.cut(pair, "=").map((part = "") => percentDecode(part.replaceAll("+", " "))) as Pair)
+  const pairs: Pair[] = []
+  for (const pair of text.replaceAll("+", " ").split("&")) {
+    const at = pair.indexOf("=")
+    if (pair) pairs.push(at < 0 ? [percentDecode(pair), ""] : [percentDecode(pair.slice(0, at)), percentDecode(pair.slice(at + 1))])
+  }
+  return pairs
 }
 
 /** Connects parameters to a URL: replaces them with its query, and reports their changes. */
@@ -28,7 +32,7 @@ class URLSearchParams {
 
   constructor(init: unknown = "") {
     if (typeof init !== "object" || init === null) {
-      this.#pairs = parseForm(wellFormed(init).replace(/^\?/, ""))
+      this.#pairs = init === "" ? [] : parseForm(wellFormed(init).replace(/^\?/, ""))
       return
     }
     const pairs = Symbol.iterator in init ? [...(init as Iterable<Iterable<unknown>>)] : Object.entries(init)
@@ -45,7 +49,9 @@ class URLSearchParams {
   }
 
   static #matches(name: unknown, value?: unknown) {
-    return ([n, v]: Pair) => n === wellFormed(name) && (value === undefined || v === wellFormed(value))
+    const n = wellFormed(name)
+    const v = value === undefined ? undefined : wellFormed(value)
+    return (pair: Pair) => pair[0] === n && (v === undefined || pair[1] === v)
   }
 
   get size() {
@@ -59,7 +65,7 @@ class URLSearchParams {
     this.#update(this.#pairs.filter((pair) => !URLSearchParams.#matches(name, value)(pair)))
   }
   get(name: unknown) {
-    return this.getAll(name)[0] ?? null
+    return this.#pairs.find(URLSearchParams.#matches(name))?.[1] ?? null
   }
   getAll(name: unknown) {
     return this.#pairs.filter(URLSearchParams.#matches(name)).map(([, value]) => value)

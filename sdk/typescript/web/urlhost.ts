@@ -1,5 +1,6 @@
 // The hosts of URLs, and percent-encoding, as in https://url.spec.whatwg.org.
 import { TextDecoder, TextEncoder } from "./encoding.ts"
+import { native } from "./native.ts"
 import { unsupported } from "./unsupported.ts"
 
 const encoder = new TextEncoder()
@@ -14,8 +15,9 @@ export function percentEncoder(more: string) {
 
 export const encodeControls = percentEncoder("")
 
-export const percentDecode = (text: string) =>
-  text.replace(/(%[0-9a-f]{2})+/gi, (run) => decoder.decode(Uint8Array.from(run.slice(1).split("%"), (hex) => Number.parseInt(hex, 16))))
+const decodeUTF8 = (bytes: Uint8Array) => native.toText(bytes) ?? decoder.decode(bytes)
+
+export const percentDecode = (text: string) => (text.includes("%") ? decodeUTF8(native.fromPercent(text)) : text)
 
 /** Returns the serialized host, or undefined if it is invalid. */
 export function parseHost(text: string, special: boolean) {

@@ -34,9 +34,21 @@ export function cut(text: string, separator: string): [string, string | undefine
 
 const DRIVE = /^[a-z][:|](\/|$)/i
 
+// Most URLs are already in their serialized form. This matches those with a domain, and without a port, credentials or dot segments.
+const SERIALIZED = /^(https?):\/\/((?:[a-z0-9-]+\.)*[a-z][a-z0-9-]*)(?:\/([\w!$-/:;=@~]*))?(?:\?([!$-&(-;=?-~]*))?(?:#([!#-;=?-_a-~]*))?$/
+const DOT_SEGMENT = /(?:^|\/)(?:\.|%2[eE])/
+
 /** Returns undefined for an invalid URL. */
 export function parse(input: string, base?: Parts): Parts | undefined {
-  const [beforeFragment, fragment] = cut(withoutNewlines(input.replace(/^[\0- ]+|[\0- ]+$/g, "")), "#")
+  const match = SERIALIZED.exec(input)
+  const path = match?.[3] ?? ""
+  if (!match || DOT_SEGMENT.test(path)) return parseAndNormalize(input, base)
+  const scheme = match[1] as string
+  return { scheme, username: "", password: "", host: match[2], port: "", path: path.split("/"), query: match[4], fragment: match[5] }
+}
+
+function parseAndNormalize(input: string, base?: Parts): Parts | undefined {
+  const [beforeFragment, fragment] = cut(withoutNewlines(input.replace(/^[\0- ]+|(?<![\0- ])[\0- ]+$/g, "")), "#")
   const [beforeQuery, query] = cut(beforeFragment, "?")
   const scheme = /^([a-z][a-z0-9+.-]*):/i.exec(beforeQuery)?.[1]?.toLowerCase()
   const url: Parts = { scheme: scheme ?? base?.scheme ?? "", username: "", password: "", port: "", path: [] }
@@ -110,7 +122,7 @@ export function appendPath(url: Parts, path: string[], text: string) {
   url.path = path
 }
 
-export const pathOf = ({ path }: Parts) => (typeof path === "string" ? path : path.map((segment) => `/${segment}`).join(""))
+export const pathOf = ({ path }: Parts) => (typeof path === "string" ? path : path.length ? `/${path.join("/")}` : "")
 export const hostOf = ({ host = "", port }: Parts) => host + (port && `:${port}`)
 
 export function serialize(url: Parts) {

@@ -1,4 +1,5 @@
 // Generated uses of regular expressions, for the shortcuts of base/regexp.c and base/regexpmethods.h.
+import { choices } from "./random.ts"
 
 const ATOMS = String.raw`a a b A é @ - \x20 . \w \W \d \s \S [ab] [^a] [a-c@] [^\n] ÿ 😀 (a) (b|é) (?:ab) (a|) (\w+) (?:^) \1`.split(" ")
 const QUANTIFIERS = ["", "", "", "*", "+", "+", "?", "{2}", "{1,2}", "{0}", "*?", "+?"]
@@ -6,11 +7,7 @@ const OTHERS = String.raw`^ $ | | \b \B (?=a) (?!b) (?<=a+) (?<!@)`.split(" ")
 const CHARACTERS = [..."aaabbAB1é@- \n\rÉÿµ"]
 
 export function regexpCalls(seed: number, attempt: (f: () => unknown) => unknown) {
-  const pick = <T>(from: readonly T[]) => {
-    seed = (seed * 48271) % 2147483647
-    return from[seed % from.length] as T
-  }
-  const some = (counts: number[], next: () => string) => Array.from({ length: pick(counts) }, next).join("")
+  const { pick, some } = choices(seed)
   const term = () => (pick([0, 1, 2, 3]) ? pick(ATOMS) + pick(QUANTIFIERS) : pick(OTHERS))
   return Array.from({ length: 400 }, () => {
     const source = some([0, 1, 2, 2, 3, 4], term)

@@ -5,6 +5,7 @@ import { bufferCalls } from "./buffers.ts"
 import { encodings, hashes } from "./bytes.ts"
 import { DATE_STRINGS } from "./dates.ts"
 import { regexpCalls } from "./regexps.ts"
+import { parsedJSON, parsedURLs } from "./texts.ts"
 
 function attempt(f: () => unknown) {
   try {
@@ -37,13 +38,12 @@ const FORMATS: [string, Intl.DateTimeFormatOptions][] = [
 export const groups: Record<string, () => unknown[]> = {
   ...Object.fromEntries(Array.from({ length: 10 }, (_, i) => [`buffers${i}`, () => bufferCalls(i + 1, attempt)])),
   ...Object.fromEntries(["md5", "sha1", "sha224", "SHA-256", "sha384", "RSA-SHA512"].map((name) => [name, () => hashes(name, attempt)])),
-  ...Object.fromEntries(Array.from({ length: 20 }, (_, i) => [`regexps${i}`, () => regexpCalls(1000 * i + 1, attempt)])),
+  ...Object.fromEntries(Array.from({ length: 10 }, (_, i) => [`regexps${i}`, () => regexpCalls(1000 * i + 1, attempt)])),
   generatedEncodings: () => encodings(attempt),
   parsedDates: () => DATE_STRINGS.map((text) => `${text}: ${Date.parse(text)} ${new Date(text).getTime()}`),
-  parsedJSON: () =>
-    String.raw`"\d" "\x41" "\u{41}" 1. 1.e2 -01 "\ 1e-01 -0.5 "\\d" ["\"1.","\u0041\/"]`
-      .split(" ")
-      .map((text) => attempt(() => JSON.parse(text))),
+  ...Object.fromEntries(Array.from({ length: 10 }, (_, i) => [`json${i}`, () => parsedJSON(1000 * i + 1, attempt)])),
+  ...Object.fromEntries(Array.from({ length: 5 }, (_, i) => [`urls${i}`, () => parsedURLs(1000 * i + 1, attempt)])),
+  deepJSON: () => [JSON.parse("[".repeat(1000) + "]".repeat(1000)).length, attempt(() => JSON.parse('{"a":['.repeat(1e5))) !== undefined],
   sortedTies: () =>
     [3, 10, 30].flatMap((length) => {
       const indexes = Array.from({ length }, (_, i) => i)
