@@ -229,6 +229,7 @@ const (
 	ImportStateAppend = "state_append"
 	ImportStateClear  = "state_clear"
 	ImportStateScan   = "state_scan"
+	ImportRegexpFind  = "regexp_find"
 	ImportYield       = "yield" // put in by the host's rewriter only
 	ImportWASI        = "wasi_snapshot_preview1"
 )

@@ -44,7 +44,7 @@ func TestSectionIdsAreThoseOfTheText(t *testing.T) {
 	}
 	for _, name := range []string{
 		abi.ExportVersion, abi.ExportAlloc, abi.ExportDescribe, abi.ExportOpen, abi.ExportCall, abi.ImportLog, abi.ImportMetric, abi.ImportStateGet,
-		abi.ImportStatePut, abi.ImportStateDelete, abi.ImportStateAppend, abi.ImportStateClear, abi.ImportStateScan, abi.ImportYield,
+		abi.ImportStatePut, abi.ImportStateDelete, abi.ImportStateAppend, abi.ImportStateClear, abi.ImportStateScan, abi.ImportRegexpFind, abi.ImportYield,
 	} {
 		if !strings.Contains(text, "| `"+name+"` | (") {
 			t.Errorf("the text has no row for %s", name)

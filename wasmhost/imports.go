@@ -160,6 +160,7 @@ var weirImports = []hostImport{
 		c.must(err)
 		c.result(uint64(entries)<<32 | uint64(bytes))
 	}},
+	{abi.ImportRegexpFind, types{i32, i32, i32, i32, i32, i32, i32, i32, i32}, types{i32}, regexpFind},
 }
 
 // CheckMetric validates the kind and the name of a guest's metric.

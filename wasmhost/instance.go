@@ -31,14 +31,15 @@ const maxInputBytes = 8 << 20
 
 // Instance is a live sandbox. It belongs to one goroutine at a time.
 type Instance struct {
-	module  *Module // which is kept for as long as it has instances
-	imports Imports
-	memory  memory
-	meter   meter
-	sampler sampler
-	log     lineLog
-	call    guestCall
-	stats   Stats
+	module   *Module // which is kept for as long as it has instances
+	imports  Imports
+	memory   memory
+	meter    meter
+	sampler  sampler
+	patterns patterns
+	log      lineLog
+	call     guestCall
+	stats    Stats
 
 	clockMicros int64
 	clockReads  uint64
