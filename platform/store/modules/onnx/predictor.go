@@ -12,7 +12,10 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 )
 
-var le = binary.LittleEndian
+var (
+	le                = binary.LittleEndian
+	errInvalidRequest = errors.New("invalid request for a prediction")
+)
 
 // Request is a function's request for a prediction. See abi/README.md, section 11.
 type Request struct {
@@ -24,15 +27,14 @@ type Request struct {
 
 // ParseRequest returns a view of its argument.
 func ParseRequest(b []byte) (r Request, err error) {
-	invalid := errors.New("invalid request for a prediction")
 	if len(b) < 8 || uint64(le.Uint32(b[4:]))*8 > uint64(len(b)-8) {
-		return r, invalid
+		return r, errInvalidRequest
 	}
 	end := 8 + 8*int(le.Uint32(b[4:]))
 	r.rows, r.numbers, r.texts, r.textCount = int(le.Uint32(b)), b[8:end], b[end:], -1
 	for rest := r.texts; r.textCount < 0 || len(rest) > 0; r.textCount++ {
 		if len(rest) < 4 || uint64(le.Uint32(rest)) > uint64(len(rest)-4) {
-			return r, invalid
+			return r, errInvalidRequest
 		}
 		rest = rest[4+le.Uint32(rest):]
 	}

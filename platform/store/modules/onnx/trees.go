@@ -47,22 +47,23 @@ type forest struct {
 	work      int
 }
 
-// add adds the weights that the trees select to the scores of some rows. It follows four rows at a time, so that their loads overlap.
+// add adds the weights that the trees select to the scores of some rows. It follows four trees at a time, so that their loads overlap.
 func (f *forest) add(keys []uint64, scores []float64, rows int) {
 	features, targets := len(keys)/rows, len(scores)/rows
 	branches, firstLeaf := f.branches, f.firstLeaf
-	for _, root := range f.roots {
-		for row := 0; row < rows; row += 4 {
-			keysOf := func(i int) []uint64 { return keys[min(row+i, rows-1)*features:][:features] }
-			k0, k1, k2, k3 := keysOf(0), keysOf(1), keysOf(2), keysOf(3)
-			a, b, c, d := root, root, root, root
+	for trees := range slices.Chunk(f.roots, 4) {
+		roots := [4]int32{firstLeaf, firstLeaf, firstLeaf, firstLeaf}
+		copy(roots[:], trees)
+		for row := range rows {
+			k, sums := keys[row*features:][:features], scores[row*targets:][:targets]
+			a, b, c, d := roots[0], roots[1], roots[2], roots[3]
 			for min(a, b, c, d) < firstLeaf {
-				a, b, c, d = branches[a].follow(k0), branches[b].follow(k1), branches[c].follow(k2), branches[d].follow(k3)
+				a, b, c, d = branches[a].follow(k), branches[b].follow(k), branches[c].follow(k), branches[d].follow(k)
 			}
 			leaves := [4]int32{a, b, c, d}
-			for i, leaf := range leaves[:min(4, rows-row)] {
+			for _, leaf := range leaves[:len(trees)] {
 				for _, w := range f.weights[leaf-firstLeaf] {
-					scores[(row+i)*targets+w.target] += w.value
+					sums[w.target] += w.value
 				}
 			}
 		}

@@ -21,9 +21,10 @@ type Models struct {
 	predictors map[*onnx.Model]*onnx.Predictor // nil until the first prediction
 	response   []byte
 
-	predict  func(*onnx.Predictor, onnx.Request, int) ([]byte, error)
-	quota    *quota.Account
-	reserved int64
+	predict       func(*onnx.Predictor, onnx.Request, int) ([]byte, error)
+	quota         *quota.Account
+	reserved      int64 // includes responseBytes
+	responseBytes int64
 }
 
 type modelOutput struct {
@@ -76,13 +77,16 @@ func (m *Models) limit(r *runner, namespace string) error {
 // predictForProcess takes a turn of the quota for each run, because the call of a process has none.
 func (m *Models) predictForProcess(r *runner, p *onnx.Predictor, request onnx.Request, output int) ([]byte, error) {
 	var turn quota.Turn
-	began, started := time.Now(), time.Now()
+	var ran time.Duration // excludes the waits for a turn
+	started := time.Now()
 	nextTurn := func() (err error) {
-		turn.End(time.Since(started))
+		took := time.Since(started)
+		ran += took
+		turn.End(took)
 		if turn = (quota.Turn{}); m.quota != nil {
 			turn, err = m.quota.Begin(r.ctx.Ending(), &r.ctx.Meter.GuestHeld)
 		}
-		if started = time.Now(); started.Sub(began) > ProcessCallTimeout {
+		if started = time.Now(); ran > ProcessCallTimeout {
 			return errors.New("a prediction has taken more than a minute; predict fewer rows at a time")
 		}
 		return cmp.Or(err, r.guest.external.life.Err())
@@ -117,8 +121,24 @@ func (m *Models) StateAppend(at wasmhost.Access, state, slot uint32, value []byt
 	if m.predictors[entry.model] == nil {
 		m.predictors[entry.model] = entry.model.NewPredictor()
 	}
-	m.response, err = m.predict(m.predictors[entry.model], request, entry.output)
-	return err
+	if m.response, err = m.predict(m.predictors[entry.model], request, entry.output); err != nil {
+		return err
+	}
+	return m.reserveResponse()
+}
+
+// reserveResponse counts the growth of the response's buffer toward the quota, because the buffer is kept.
+func (m *Models) reserveResponse() error {
+	growth := int64(cap(m.response)) - m.responseBytes
+	if m.quota == nil || growth <= 0 {
+		return nil
+	}
+	if err := m.quota.Reserve(growth); err != nil {
+		m.response = nil
+		return err
+	}
+	m.reserved, m.responseBytes = m.reserved+growth, m.responseBytes+growth
+	return nil
 }
 
 // StateGet implements wasmhost.Imports.
