@@ -30,7 +30,7 @@ const (
 	// larger batches. A replicated stream stages them in memory.
 	minAtomicSingle     = 128
 	minAtomicReplicated = 2
-	// atomicPause is how long batches are not used after one was slower than single messages, as on a slow disk.
+	// atomicPause is the longest time for which batches are not used after one was slower than single messages, as on a slow disk.
 	atomicPause = 10 * time.Second
 )
 
@@ -47,7 +47,13 @@ type batchLimits struct {
 	most  atomic.Int64 // messages that the server accepts; 0 means maxAtomicMessages
 
 	roundTrip atomic.Int64 // moving average of a single message, in nanoseconds; 0 if it is unknown
-	resume    atomic.Pointer[time.Time]
+	latest    atomic.Pointer[batchTiming]
+}
+
+// batchTiming is the duration of a batch per message.
+type batchTiming struct {
+	at         time.Time
+	perMessage int64
 }
 
 // timed notes how long it took to store a batch or a single message.
@@ -57,9 +63,16 @@ func (l *batchLimits) timed(size int, took time.Duration) {
 		l.roundTrip.Store(int64(took))
 	case size == 1:
 		l.roundTrip.Store(single + (int64(took)-single)/8)
-	case single > 0 && int64(took) > 2*single*int64(size):
-		l.resume.Store(new(time.Now().Add(atomicPause)))
+	default:
+		l.latest.Store(&batchTiming{time.Now(), int64(took) / int64(size)})
 	}
+}
+
+// paused reports whether a recent batch was much slower than single messages. The average of those may stem from an idle
+// stream, so a pause ends as soon as they turn out to be as slow under the same load.
+func (l *batchLimits) paused() bool {
+	batch, single := l.latest.Load(), l.roundTrip.Load()
+	return batch != nil && single > 0 && batch.perMessage > 2*single && time.Since(batch.at) < atomicPause
 }
 
 // observe takes the limits from the stream's configuration.
@@ -80,7 +93,7 @@ func (l *batchLimits) size(chunks [][]byte) int {
 	if most == 0 {
 		most = maxAtomicMessages
 	}
-	if resume := l.resume.Load(); resume != nil && time.Now().Before(*resume) {
+	if l.paused() {
 		return 1
 	}
 	n, bytes := 0, 0

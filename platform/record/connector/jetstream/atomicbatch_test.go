@@ -138,6 +138,10 @@ func TestBatchingPausesWhileItIsSlowerThanSingleMessages(t *testing.T) {
 		want(1)
 		time.Sleep(atomicPause)
 		want(1000)
+		l.timed(1000, 300*time.Millisecond)
+		want(1)
+		l.timed(1, 900*time.Microsecond) // under the same load; the average is now 200 µs
+		want(1000)
 	})
 }
 
