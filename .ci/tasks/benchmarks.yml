@@ -100,11 +100,24 @@ tasks:
       - python3 -m venv bin/endtoend/venv
       - bin/endtoend/venv/bin/pip install --quiet --disable-pip-version-check duckdb==2.0.1 confluent-kafka==2.16.2
 
-  bench:models:
-    desc: Compare the CPU time of local models with LightGBM and numpy (requires Linux and micromamba)
-    deps: [build, 'onnx:peers']
+  bench:programs:
+    desc: 'Compare ordinary functions with plain programs and PyFlink (requires Linux, Rust, Node.js, Java 17 and micromamba): task bench:programs -- --languages go'
+    deps: [build, python, typescript, 'bench:pyflink']
     cmds:
-      - bin/onnx/env/bin/python platform/proof/bench/models/compare.py {{.CLI_ARGS}}
+      - python3 platform/proof/bench/programs/compare.py --pyflink bin/pyflink/bin/python {{.CLI_ARGS}}
+
+  bench:models:
+    desc: Compare the CPU time of local models with LightGBM, numpy and PyFlink (requires Linux, Java 17 and micromamba)
+    deps: [build, python, 'onnx:peers', 'bench:pyflink']
+    cmds:
+      - bin/onnx/env/bin/python platform/proof/bench/programs/models.py --pyflink bin/pyflink/bin/python {{.CLI_ARGS}}
+
+  bench:pyflink:
+    internal: true
+    cmds:
+      # PyFlink has no build for a newer Python.
+      - test -x bin/pyflink/bin/python || micromamba create --yes --quiet --prefix ./bin/pyflink --channel conda-forge python=3.12 pip
+      - bin/pyflink/bin/python -m pip install --quiet --disable-pip-version-check apache-flink==2.3.0 lightgbm==4.7.0
 
   bench:ownprocess:
     desc: Compare the CPU time of scikit-learn in a function's own process with a plain program (requires Linux)
