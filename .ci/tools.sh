@@ -68,9 +68,9 @@ if ! sh .ci/venv.sh python3.15 bin/pyiceberg pyiceberg==0.12.0 pyarrow==27.0.0 d
     missing PyIceberg "Iceberg interoperability"
 fi
 
-# The Python runtime embeds bytecode, so its build requires the version that it runs.
+# released-sdks.sh builds the Python runtime of release 0.4 with these.
 if ! { command -v python3.11 && command -v dpkg-source; } >/dev/null 2>&1 && ! install python3.11 python3.11-venv dpkg-dev; then
-    missing "Python 3.11 and dpkg-dev" "Python SDK"
+    missing "Python 3.11 and dpkg-dev" "released SDK"
 fi
 
 # The target must match the compiler's release, so it comes from rustup.

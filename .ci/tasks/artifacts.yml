@@ -48,8 +48,8 @@ tasks:
       - go build -o ../../bin/bench-native ./internal/benchguest
 
   python:
-    desc: Build the Python runtime (requires Python 3.11; the source comes from Debian)
-    sources: ['sdk/python/base/*', 'sdk/python/src/weir/*.py', 'sdk/c/*.h', '.ci/python.sh', 'wasmhost/warm.go']
+    desc: Build the Python runtime from the same packages as weir runtime install
+    sources: ['sdk/python/base/*', 'sdk/python/src/weir/*.py', 'sdk/c/*.h', '.ci/python.sh', 'platform/access/runtimes/**/*.go', 'wasmhost/warm.go']
     generates: ['bin/python.wasm']
     cmds:
       - sh .ci/python.sh build
@@ -67,13 +67,6 @@ tasks:
     generates: ['bin/rust.wasm']
     cmds:
       - sh .ci/rust.sh build
-
-  released:sdks:
-    desc: Build the script runtimes of the latest release, for the SDK compatibility test
-    cmds:
-      - |
-        if [ -e bin/python.wasm ] && [ -e bin/javascript.wasm ]; then sh .ci/released-sdks.sh
-        else echo "the released SDKs are not tested: the script runtimes are missing"; fi
 
   console:
     desc: Rebuild the web console and its API types (requires Node.js 26)

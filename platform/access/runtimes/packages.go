@@ -11,29 +11,32 @@ const (
 )
 
 // debian returns the locations of a file in Debian's pool. The mirrors keep a file only while a supported release uses it.
-// It then moves to the archive. The snapshot service keeps it permanently, but limits the request rate.
-func debian(file string) []string {
+// It then moves to the archive. The snapshot service keeps the pool of every day, but limits the request rate.
+func debian(file, day string) []string {
 	return []string{
 		"https://deb.debian.org/debian/pool/main/" + file,
 		"https://archive.debian.org/debian/pool/main/" + file,
-		"https://snapshot.debian.org/archive/debian/20250901T000000Z/pool/main/" + file,
+		"https://snapshot.debian.org/archive/debian/" + day + "T000000Z/pool/main/" + file,
 	}
 }
 
+// pythonVersion is the version that functions run on. It must match sdk/python/base/build.py.
+const pythonVersion = "3.13"
+
 var cpython = download{
-	urls:   append(debian("p/python3.11/python3.11_3.11.2.orig.tar.gz"), "https://www.python.org/ftp/python/3.11.2/Python-3.11.2.tgz"),
-	sha256: "2411c74bda5bbcfcddaf4531f66d1adc73f247f529aee981b029513aefdbf849",
-	root:   "Python-3.11.2",
+	urls: append(debian("p/python3.13/python3.13_3.13.15.orig.tar.xz", "20261030"), "https://www.python.org/ftp/python/3.13.15/Python-3.13.15.tar.xz"),
+	sha256: "1e66a7945a48390ee4c2a4268a0e4185884059a13c4aab6d148aa208deea4a76",
+	root:   "Python-3.13.15",
 }
 
 var zlib = download{
-	urls:   debian("z/zlib/zlib_1.2.13.dfsg.orig.tar.bz2"),
-	sha256: "71feb7947e3c00ef125f83b79a4e529bde31171e5babe48b391f06758d1ab0a1",
-	root:   "zlib-1.2.13.dfsg",
+	urls:   debian("z/zlib/zlib_1.3.dfsg+really1.3.2.orig.tar.gz", "20261030"),
+	sha256: "7b6903eb019983987b7112eccf90f1703f1c6c0e0cede36564bf611d19ca579d",
+	root:   "zlib-1.3.dfsg+really1.3.2",
 }
 
 var quickJS = download{
-	urls:   debian("q/quickjs/quickjs_2025.04.26.orig.tar.xz"),
+	urls:   debian("q/quickjs/quickjs_2025.04.26.orig.tar.xz", "20250901"),
 	sha256: "ec81da5b3249ed648dbc7df4a1654988910e66a118d9b71cb63534216efcfbbe",
 	root:   "quickjs-2025.04.26",
 }
@@ -65,22 +68,11 @@ var zig = map[string]download{
 	},
 }
 
-// hostPython generates the bytecode of the Python runtime if Python 3.11 is not installed, by GOOS/GOARCH. The packages
-// are unpacked into one directory. The build script imports binascii, which links to zlib.
-var hostPython = map[string][]download{
-	"linux/amd64": {
-		{urls: []string{conda + "linux-64/python-3.11.17-h5f976f7_2_cpython.conda"}, sha256: "4429baf50718406938c256b8b65bc4fbbaeb9b1513ba161f618908f302cc03e3"},
-	},
-	"linux/arm64": {
-		{urls: []string{conda + "linux-aarch64/python-3.11.15-h91f4b29_0_cpython.conda"}, sha256: "da3aa4c63af904d38c2e0b6ceecfa539d60c2653ac3cff7cae79d87298dc4fb0"},
-		{urls: []string{conda + "linux-aarch64/libzlib-1.3.2-hdc9db2a_3.conda"}, sha256: "76efa6cc9d7e6f5ee3bbca0939f64054af2bdfb3c3632531f8e633cf6c2ea41e"},
-	},
-	"darwin/amd64": {
-		{urls: []string{conda + "osx-64/python-3.11.8-h9f0c242_0_cpython.conda"}, sha256: "645dad20b46041ecd6a85eccbb3291fa1ad7921eea065c0081efff78c3d7e27a"},
-		{urls: []string{conda + "osx-64/libzlib-1.3.1-hd75f5a5_0.conda"}, sha256: "49fd2bde256952ab6a8265f3b2978ae624db1f096e3340253699e2534426244a"},
-	},
-	"darwin/arm64": {
-		{urls: []string{conda + "osx-arm64/python-3.11.8-hdf0ec26_0_cpython.conda"}, sha256: "6c9bbac137759e013e6a50593c7cf10a06032fcb1ef3a994c598c7a95e73a8e1"},
-		{urls: []string{conda + "osx-arm64/libzlib-1.3.1-h0d3ecfb_0.conda"}, sha256: "9c59bd3f3e3e1900620e3a85c04d3a3699cb93c714333d06cb8afdd7addaae9d"},
-	},
+// hostPython runs the build script and generates the bytecode of the Python runtime, by GOOS/GOARCH. The script imports
+// no module that links to another package's library.
+var hostPython = map[string]download{
+	"linux/amd64":  {urls: []string{conda + "linux-64/python-3.13.15-hf47f18c_103_cp313.conda"}, sha256: "cc18ba39af0d591ac012c1334ac98aa59ec7be389719b4cd80cc0a58a53019de"},
+	"linux/arm64":  {urls: []string{conda + "linux-aarch64/python-3.13.15-hd0fdf85_103_cp313.conda"}, sha256: "26e18ba9ffeb63df902ef5bad7307835f3a729b9a490a38586f9adcbc3207c01"},
+	"darwin/amd64": {urls: []string{conda + "osx-64/python-3.13.13-h3d5d122_100_cp313.conda"}, sha256: "6f71b48fe93ebc0dd42c80358b75020f6ad12ed4772fb3555da36000139c0dc7"},
+	"darwin/arm64": {urls: []string{conda + "osx-arm64/python-3.13.13-h20e6be0_100_cp313.conda"}, sha256: "d0fffc5fde21d1ae350da545dfb9e115a8c53bed8a9c5761f9efd4a5581853c1"},
 }

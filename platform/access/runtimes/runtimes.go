@@ -77,18 +77,36 @@ func Install(ctx context.Context, r Runtime, progress func(step string)) (path s
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.work)) }()
 
+	return path, b.build(ctx, r, path)
+}
+
+// Build builds the same runtime as Install, and writes it to out. It keeps the packages and the intermediate files in dir,
+// so a later build compiles only what has changed. Concurrent builds require different directories.
+func Build(ctx context.Context, r Runtime, dir, out string, progress func(step string)) error {
+	work, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	b := &builder{downloads: filepath.Join(work, "downloads"), work: work, progress: progress}
+	if err := errors.Join(os.MkdirAll(b.downloads, 0o750), os.RemoveAll(filepath.Join(work, "sdk"))); err != nil {
+		return err
+	}
+	return b.build(ctx, r, out)
+}
+
+func (b *builder) build(ctx context.Context, r Runtime, out string) error {
 	if err := os.CopyFS(filepath.Join(b.work, "sdk"), sdk.RuntimeSources); err != nil {
-		return "", err
+		return err
 	}
 	source, err := b.unpack(ctx, r.source)
 	if err != nil {
-		return "", err
+		return err
 	}
-	out := filepath.Join(b.work, "runtime.wasm")
-	if err := r.build(ctx, b, source, out); err != nil {
-		return "", err
+	draft := filepath.Join(b.work, "runtime.wasm")
+	if err := r.build(ctx, b, source, draft); err != nil {
+		return err
 	}
-	return path, os.Rename(out, path)
+	return os.Rename(draft, out)
 }
 
 func cacheDir() (string, error) {

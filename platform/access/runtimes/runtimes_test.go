@@ -12,8 +12,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -141,42 +141,69 @@ func TestAMirrorReplacesTheOtherSources(t *testing.T) {
 	}
 }
 
-// condaPackage serves a package that contains one file, and a symbolic link to it.
-func condaPackage(t *testing.T, name, link, content string) download {
+// condaPackage serves a package that contains one executable file.
+func condaPackage(t *testing.T, name, content string) download {
 	t.Helper()
 	var archive bytes.Buffer
 	outer := zip.NewWriter(&archive)
 	payload, _ := outer.Create("pkg-test.tar.zst")
 	compressed, _ := zstd.NewWriter(payload)
 	w := tar.NewWriter(compressed)
-	err := errors.Join(w.WriteHeader(&tar.Header{Name: link, Typeflag: tar.TypeSymlink, Linkname: filepath.Base(name)}),
-		w.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: int64(len(content))}))
+	err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o755, Size: int64(len(content))})
 	_, written := w.Write([]byte(content))
 	if err := errors.Join(err, written, w.Close(), compressed.Close(), outer.Close()); err != nil {
 		t.Fatal(err)
 	}
-	return download{urls: []string{respond(t, http.StatusOK, archive.Bytes()) + "/" + filepath.Base(name) + ".conda"}, sha256: fmt.Sprintf("%x", sha256.Sum256(archive.Bytes()))}
+	return download{urls: []string{respond(t, http.StatusOK, archive.Bytes()) + "/python.conda"}, sha256: fmt.Sprintf("%x", sha256.Sum256(archive.Bytes()))}
 }
 
-func TestPythonIsDownloadedWithItsLibrariesIfItIsNotInstalled(t *testing.T) {
+func TestAnInstalledPythonIsUsedOnlyIfThePinnedOneDoesNotRun(t *testing.T) {
 	for system := range zig {
-		if len(hostPython[system]) == 0 {
+		if _, ok := hostPython[system]; !ok {
 			t.Errorf("%s has a compiler, but no Python", system)
 		}
 	}
 	original := hostPython
 	defer func() { hostPython = original }()
-	hostPython = map[string][]download{platform: {
-		condaPackage(t, "bin/python3.11", "bin/python", `read line < "${0%/*}/../lib/libz.1"; echo $line`),
-		condaPackage(t, "lib/libz.1.3", "lib/libz.1", "zlib\n"),
-	}}
-	t.Setenv("PATH", t.TempDir())
 	t.Setenv(MirrorVariable, "")
-	python, err := (&builder{downloads: t.TempDir(), work: t.TempDir(), progress: func(string) {}}).python(t.Context())
-	if err != nil {
-		t.Fatal(err)
+	for _, c := range []struct{ pinned, installed, want string }{
+		{"echo pinned", "echo installed", "pinned"},
+		{"exit 1", "echo installed", "installed"},
+		{"exit 1", "exit 1", ""},
+	} {
+		hostPython = map[string]download{platform: condaPackage(t, "bin/python"+pythonVersion, "#!/bin/sh\n"+c.pinned)}
+		dir := t.TempDir()
+		t.Setenv("PATH", dir)
+		if err := os.WriteFile(filepath.Join(dir, "python3"), []byte("#!/bin/sh\n"+c.installed), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		got, err := (&builder{downloads: t.TempDir(), work: t.TempDir(), progress: func(string) {}}).python(t.Context())
+		if got != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%+v: got %q, error %v", c, got, err)
+		}
 	}
-	if out, err := exec.Command("/bin/sh", python).CombinedOutput(); err != nil || string(out) != "zlib\n" {
-		t.Errorf("output %q, error %v", out, err)
+}
+
+func TestBuildKeepsItsIntermediateFiles(t *testing.T) {
+	r, requests := fakeRuntime(t, "src/main.c")
+	r.build = func(ctx context.Context, b *builder, source, out string) error {
+		return b.run(ctx, nil, "sh", "-c", `printf + >>"$1/main.c"; cp "$1/main.c" "$2"`, "sh", source, out)
+	}
+	dir := t.TempDir()
+	out := filepath.Join(dir, "out.wasm")
+	for _, want := range []string{"code+", "code++"} {
+		err := Build(t.Context(), r, filepath.Join(dir, "work"), out, func(string) {})
+		if got, _ := os.ReadFile(out); err != nil || string(got) != want || requests.Load() != 1 {
+			t.Errorf("got %q, want %q; error %v, %d requests", got, want, err, requests.Load())
+		}
+	}
+}
+
+func TestABuildScriptReportsProgressAndErrorsSeparately(t *testing.T) {
+	var steps []string
+	b := &builder{work: t.TempDir(), progress: func(step string) { steps = append(steps, step) }}
+	err := b.run(t.Context(), nil, "sh", "-c", `printf 'progress: one\nwarning\nprog'; sleep 0.1; printf 'ress: two\nfatal' >&2; exit 1`)
+	if !slices.Equal(steps, []string{"one", "two"}) || err == nil || !strings.HasSuffix(err.Error(), "1\nwarning\nfatal") {
+		t.Errorf("steps %q, error %v", steps, err)
 	}
 }

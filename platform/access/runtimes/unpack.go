@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"archive/zip"
 	"bufio"
-	"compress/bzip2"
 	"context"
 	"errors"
 	"fmt"
@@ -19,27 +18,29 @@ import (
 	"github.com/ulikunitz/xz"
 )
 
-// unpack fetches packages, extracts them into one new directory, and returns the root directory of the first.
-func (b *builder) unpack(ctx context.Context, packages ...download) (string, error) {
-	dir, err := os.MkdirTemp(b.work, "package-")
+// unpack fetches a package, extracts it unless the work directory already contains it, and returns its root directory.
+func (b *builder) unpack(ctx context.Context, d download) (string, error) {
+	dir := filepath.Join(b.work, "package-"+d.sha256[:16])
+	root := filepath.Join(dir, d.root)
+	if _, err := os.Stat(dir); err == nil {
+		return root, nil
+	}
+	file, err := b.fetch(ctx, d)
 	if err != nil {
 		return "", err
 	}
-	for _, d := range packages {
-		file, err := b.fetch(ctx, d)
-		if err != nil {
-			return "", err
-		}
-		b.progress("unpacking " + d.name())
-		if err := extract(file, dir); err != nil {
-			return "", fmt.Errorf("unpack %s: %w", d.name(), err)
-		}
+	b.progress("unpacking " + d.name())
+	partial, err := os.MkdirTemp(b.work, "partial-")
+	if err != nil {
+		return "", err
 	}
-	return filepath.Join(dir, packages[0].root), nil
+	if err := extract(file, partial); err != nil {
+		return "", fmt.Errorf("unpack %s: %w", d.name(), err)
+	}
+	return root, os.Rename(partial, dir)
 }
 
-// extract writes the regular files of a wheel, a conda package or a compressed tar file to dir. Of the symbolic
-// links, it keeps those that point to the same directory, such as the versioned names of a shared library.
+// extract writes the regular files of a wheel, a conda package or a compressed tar file to dir.
 func extract(file, dir string) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -83,8 +84,6 @@ func extractTar(root *os.Root, compression string, r io.Reader) (err error) {
 	switch compression {
 	case ".gz":
 		r, err = gzip.NewReader(r)
-	case ".bz2":
-		r = bzip2.NewReader(r)
 	case ".xz":
 		r, err = xz.NewReader(r)
 	default:
@@ -100,9 +99,6 @@ func extractTar(root *os.Root, compression string, r io.Reader) (err error) {
 		}
 		if err == nil && h.Typeflag == tar.TypeReg {
 			err = writeFile(root, h.Name, h.FileInfo().Mode(), archive)
-		}
-		if err == nil && h.Typeflag == tar.TypeSymlink && filepath.IsLocal(h.Linkname) && path.Base(h.Linkname) == h.Linkname {
-			err = errors.Join(root.MkdirAll(filepath.Dir(h.Name), 0o750), root.Symlink(h.Linkname, h.Name))
 		}
 		if err != nil {
 			return err

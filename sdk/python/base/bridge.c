@@ -1,7 +1,6 @@
 /* Python functions: CPython on weir.h. One module serves every script. A script is an asset. When the host describes
  * or opens a function, the interpreter starts, _sandbox.py imports the script and describes its functions, and the
  * host clones the warm instance. Rows become instances of the script's own classes here, without running Python code. */
-#define PY_SSIZE_T_CLEAN
 #define WEIR_LATE
 #define WEIR_IMPLEMENTATION
 #include "value.h"
@@ -526,6 +525,9 @@ static PyObject *module_init(void) { return PyType_Ready(&scan_type) ? NULL : Py
 
 /* ---- Loading a script ---- */
 
+/* The depth at which recursion through C raises RecursionError. A call from C to Python counts ten times: see build.py. */
+enum { MAX_C_RECURSION = 3000 };
+
 static const char *start_python(void) {
     PyPreConfig pre;
     PyPreConfig_InitIsolatedConfig(&pre);
@@ -549,7 +551,9 @@ static const char *start_python(void) {
     for (uint32_t i = 0; i < sizeof places / sizeof *places; i++) PyConfig_SetString(&c, places[i], home);
     s = Py_InitializeFromConfig(&c);
     PyConfig_Clear(&c);
-    return PyStatus_Exception(s) ? s.err_msg : NULL;
+    if (PyStatus_Exception(s)) return s.err_msg;
+    PyThreadState_Get()->c_recursion_remaining = MAX_C_RECURSION;
+    return NULL;
 }
 
 static PyObject *assets_of(const weir_open_info *o) {
@@ -687,9 +691,10 @@ static void stack_put_string(PyObject *s) { stack_put_name(PyUnicode_DATA(s), (u
 
 static void stack_put_frames(void) {
     PyThreadState *thread = _PyThreadState_GET();
-    _PyInterpreterFrame *f = thread ? thread->cframe->current_frame : NULL;
+    _PyInterpreterFrame *f = thread ? thread->current_frame : NULL;
     for (uint32_t depth = 0; f && depth < MAX_STACK_FRAMES; f = f->previous, depth++) {
-        PyCodeObject *code = f->f_code;
+        if (f->owner == FRAME_OWNED_BY_CSTACK) continue; /* marks a call from C */
+        PyCodeObject *code = _PyFrame_GetCode(f);
         bool own = PyUnicode_READ_CHAR(code->co_filename, 0) != '<';
         int line = own ? PyCode_Addr2Line(code, _PyInterpreterFrame_LASTI(f) * (int)sizeof(_Py_CODEUNIT)) : 0;
         stack_put_string(code->co_name);
@@ -734,8 +739,11 @@ const char *weir_load(const weir_open_info *o) {
     return NULL;
 }
 
-/* Not in wasi-libc. */
-_Noreturn void pthread_exit(void *result) {
-    (void)result;
-    __builtin_trap();
+/* Replaces the C library's process clock, which records its start. That time would make the module differ between builds. */
+clock_t __clock(void) {
+    __wasi_timestamp_t nanoseconds = 0;
+    (void)__wasi_clock_time_get(__WASI_CLOCKID_MONOTONIC, 0, &nanoseconds);
+    return (clock_t)nanoseconds;
 }
+
+clock_t clock(void) { return __clock(); }

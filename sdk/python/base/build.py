@@ -1,27 +1,20 @@
 """Builds the interpreter that all Python functions share: one WebAssembly module with CPython for WASI, Weir's
 own part, and the standard library modules that work in a sandbox.
 
-    python3.11 build.py OUT/python.wasm
-
-The source is Debian's Python 3.11, which has current security fixes, from `apt-get source`. Alternatively,
---source names an unpacked one from python.org. The compiler and wasi-libc come from PyPI's ziglang, and the time
-zones from tzdata. The build requires Python 3.11, because the frozen modules are its bytecode.
+platform/access/runtimes downloads the sources and the compiler, and runs this script, both for `weir runtime install`
+and for releases. It must run on the Python version that it builds, because the frozen modules are its bytecode.
 """
 
 import argparse
 import hashlib
 import marshal
 import os
-import shutil
 import subprocess
 import sys
-import sysconfig
-import tempfile
-from concurrent.futures import ThreadPoolExecutor
-from importlib.metadata import version
-from importlib.util import find_spec
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
+VERSION = "3.13"
 HERE = Path(__file__).parent
 SDK_C = HERE.parent.parent / "c"
 
@@ -33,10 +26,11 @@ MODULES = {
     "_sre": "_sre/sre", "_thread": "_threadmodule", "time": "timemodule", "_weakref": "_weakref", "_abc": "_abc",
     "_functools": "_functoolsmodule", "_locale": "_localemodule", "_operator": "_operator", "_stat": "_stat", "_symtable": "symtablemodule",
     "array": "arraymodule", "_bisect": "_bisectmodule", "_contextvars": "_contextvarsmodule", "_csv": "_csv", "_heapq": "_heapqmodule",
-    "_json": "_json", "_opcode": "_opcode", "_pickle": "_pickle", "_queue": "_queuemodule", "_random": "",
+    "_json": "_json", "_opcode": "_opcode", "_pickle": "_pickle", "_queue": "_queuemodule", "_random": "_randommodule",
     "_struct": "_struct", "_typing": "_typingmodule", "_zoneinfo": "_zoneinfo", "math": "mathmodule", "cmath": "cmathmodule",
     "_statistics": "_statisticsmodule", "_datetime": "_datetimemodule", "binascii": "binascii", "unicodedata": "unicodedata",
-    "_md5": "md5module", "_sha1": "sha1module", "_sha256": "sha256module", "_sha512": "sha512module", "_sha3": "_sha3/sha3module",
+    "_md5": "md5module _hacl/Hacl_Hash_MD5", "_sha1": "sha1module _hacl/Hacl_Hash_SHA1", "_sha2": "sha2module _hacl/Hacl_Hash_SHA2",
+    "_sha3": "sha3module _hacl/Hacl_Hash_SHA3",
     "_blake2": "_blake2/blake2module _blake2/blake2b_impl _blake2/blake2s_impl", "_decimal": "_decimal/_decimal",
     "zlib": "zlibmodule", "pyexpat": "pyexpat expat/xmlparse expat/xmlrole expat/xmltok", "_elementtree": "_elementtree",
     "_multibytecodec": "cjkcodecs/multibytecodec",
@@ -45,11 +39,16 @@ MODULES = {
 MPDEC = "basearith constants context convolute crt difradix2 fnt fourstep io mpalloc mpdecimal numbertheory sixstep transpose"
 ZLIB = "adler32 compress crc32 deflate inffast inflate inftrees trees uncompr zutil"
 CORE = "main gcmodule getbuildinfo getpath"
-# The files of Python/ to omit: those for other platforms, and frozen.c, which is generated here.
-NOT_IN_PYTHON = "dup2 strdup sigcheck frozen frozenmain emscripten_signal emscripten_syscalls"
+# The files of Python/ to omit: those for other platforms or configurations, inputs of generators, and frozen.c, which is generated here.
+NOT_IN_PYTHON = """dup2 dynload_hpux dynload_shlib dynload_stub dynload_win emscripten_signal emscripten_trampoline brc gc_free_threading
+jit optimizer_analysis optimizer_symbols perf_jit_trampoline bytecodes optimizer_bytecodes frozen frozenmain"""
+# Files that rarely run for a row. They are optimized for size, because wazero compiles the whole module before it starts a function.
+COLD = """Parser/ Python/Python- Python/a Python/compile Python/crossinterp Python/fileutils Python/flowgraph Python/import Python/init
+Python/instru Python/interpconfig Python/legacy_tracing Python/preconfig Python/pylifecycle Python/pythonrun Python/symtable
+Python/sysmodule Python/trace Objects/codeobject Objects/exceptions Objects/frameobject Objects/typevarobject Modules/_io/ Modules/_thread
+Modules/_tracemalloc Modules/cjkcodecs/ Modules/faulthandler Modules/getpath Modules/posixmodule Modules/signalmodule"""
 
 FLAGS = [
-    "-O2",
     "-g0",
     "-DNDEBUG",
     "-fwrapv",
@@ -67,10 +66,12 @@ PER_FILE = {
         '-DPYTHONPATH=""',
         '-DPREFIX="/"',
         '-DEXEC_PREFIX="/"',
-        '-DVERSION="3.11"',
+        f'-DVERSION="{VERSION}"',
         '-DVPATH=""',
         '-DPLATLIBDIR="lib"',
+        '-DPYTHONFRAMEWORK=""',
     ],
+    "Modules/getbuildinfo.c": ['-DDATE="Jan  1 1970"', '-DTIME="00:00:00"'],  # the build is reproducible
     "Python/getplatform.c": ['-DPLATFORM="wasi"'],
     "Python/sysmodule.c": ['-DABIFLAGS=""'],
     "Modules/timemodule.c": ["-Wno-int-conversion"],  # clocks are addresses in wasi-libc
@@ -78,20 +79,25 @@ PER_FILE = {
 
 # Python modules.
 PACKAGES = """encodings json re collections importlib importlib/resources importlib/metadata logging zoneinfo email email/mime html
-xml xml/dom xml/etree xml/parsers xml/sax tomllib unittest"""
+xml xml/dom xml/etree xml/parsers xml/sax tomllib unittest pathlib zipfile zipfile/_path"""
 PLAIN = """abc codecs io _collections_abc _sitebuiltins genericpath posixpath os stat enum functools keyword operator reprlib types
 copyreg _weakrefset weakref datetime decimal _pydecimal numbers fractions math statistics random bisect heapq string struct base64
 binascii hashlib hmac dataclasses inspect typing contextlib contextvars copy ast dis opcode token tokenize linecache traceback
 textwrap warnings calendar locale _strptime _compat_pickle pickle csv uuid itertools time secrets urllib
 urllib.parse ipaddress difflib pprint graphlib _py_abc array queue threading _threading_local sched colorsys unicodedata shlex fnmatch
-glob tempfile pathlib ntpath platform __future__ cmath quopri stringprep gettext optparse signal concurrent concurrent.futures
-gzip _compression zipfile tarfile shutil pkgutil configparser argparse getopt plistlib mimetypes _markupbase http http.cookies
-urllib.error urllib.response sre_compile sre_constants sre_parse uu concurrent.futures._base"""
+glob tempfile ntpath platform __future__ cmath quopri stringprep gettext optparse signal concurrent concurrent.futures
+gzip _compression tarfile shutil pkgutil configparser argparse getopt plistlib mimetypes _markupbase http http.cookies
+urllib.error urllib.response sre_compile sre_constants sre_parse concurrent.futures._base _colorize _opcode_metadata _pylong"""
 # Replacements for code that would require files or large modules.
 CHANGES = {
-    "dataclasses": [("import inspect\n", ""), ("str(inspect.signature(cls)).replace(' -> None', '')", "'(...)'")],  # only a help text
-    "email.utils": [("import socket\n", ""), ("socket.getfqdn()", '__import__("socket").getfqdn()')],
-    "logging": [("_startTime = time.time()", "_startTime = 0.0")],  # a memory image expires if an import reads the clock
+    "dataclasses": [
+        ("import inspect\n", ""),
+        ("inspect.get_annotations(cls)", "dict(cls.__dict__.get('__annotations__') or {})"),
+        ("str(inspect.signature(cls)).replace(' -> None', '')", "'(...)'"),  # only a help text
+        ("member = inspect.unwrap(member)", "while hasattr(member, '__wrapped__'): member = member.__wrapped__"),
+    ],
+    "email.utils": [("    import socket\n", ""), ("socket.getfqdn()", '__import__("socket").getfqdn()')],
+    "logging": [("_startTime = time.time_ns()", "_startTime = 0")],  # a memory image expires if an import reads the clock
     "random": [
         ("        super().seed(a)\n", "        super().seed(a)\n        __import__('weir._entropy')._entropy.track(self, a)\n"),
         ("        version = state[0]\n", "        version = state[0]\n        __import__('weir._entropy')._entropy.track(self, state)\n"),
@@ -100,8 +106,8 @@ CHANGES = {
     "zoneinfo._tzpath": [("import sysconfig\n", ""), ('sysconfig.get_config_var("TZPATH")', '""')],
     "zoneinfo._common": [
         ("    from importlib import resources\n", "    from io import BytesIO\n    from _weir_zones import ZONES\n"),
-        ('resources.files(package_name).joinpath(resource_name).open("rb")', "BytesIO(ZONES[key])"),
-        ("except (ImportError, FileNotFoundError, UnicodeEncodeError)", "except KeyError"),
+        ("path = resources.files(package_name).joinpath(resource_name)", "return BytesIO(ZONES[key])"),
+        ("except (ImportError, FileNotFoundError, UnicodeEncodeError, IsADirectoryError)", "except KeyError"),
     ],
 }
 # Outside a handler, a generator reads its seed when it is first used. The host does not clone an instance that has read
@@ -113,6 +119,16 @@ RANDOM_CHANGES = [
     ("    if (self->index >= N) {", SEED_IF_PENDING + "    if (self->index >= N) {"),
     ("    state = PyTuple_New(N+1);", SEED_IF_PENDING + "    state = PyTuple_New(N+1);"),
 ]
+C_CHANGES = {
+    "Modules/_randommodule.c": RANDOM_CHANGES,
+    # wazero gives the evaluation loop a frame of 11 KiB. RecursionError must be raised before the host's limit of 4 MiB is reached.
+    "Python/ceval.c": [("#define PY_EVAL_C_STACK_UNITS 2", "#define PY_EVAL_C_STACK_UNITS 10")],
+    "Python/fileutils.c": [("(defined(__wasm__) && !defined(__wasi__))", "1")],  # finds standard output without fstat, which the host lacks
+    # A specialized call of a class would run __init__ instead of construct in value.h.
+    "Python/specialize.c": [
+        ("if (tp->tp_new == PyBaseObject_Type.tp_new", "if (!tp->tp_vectorcall && tp->tp_new == PyBaseObject_Type.tp_new")
+    ],
+}
 BOOTSTRAP = {
     "_frozen_importlib": "importlib/_bootstrap",
     "_frozen_importlib_external": "importlib/_bootstrap_external",
@@ -120,35 +136,9 @@ BOOTSTRAP = {
 }
 
 
-def debian_source(work: Path, package: str, at: Path) -> Path:
-    """Unpacks Debian's source with its patches. It uses its own sources list, so the system is not modified."""
-    if at.exists():
-        return at
-    for name in ("lists/partial", "download"):
-        (work / name).mkdir(parents=True, exist_ok=True)
-    (work / "sources.list").write_text("deb-src http://deb.debian.org/debian bookworm main\n")
-    options = {
-        "Dir::Etc::sourcelist": work / "sources.list",
-        "Dir::Etc::sourceparts": "-",
-        "Dir::State::lists": work / "lists",
-        "APT::Sandbox::User": "root",
-    }
-    apt = ["apt-get", "-q", *(f"-o{k}={v}" for k, v in options.items())]
-    subprocess.run([*apt, "update"], check=True, stdout=subprocess.DEVNULL)
-    subprocess.run([*apt, "source", "--download-only", package], check=True, cwd=work / "download", stdout=subprocess.DEVNULL)
-    draft = at.with_suffix(".draft")
-    shutil.rmtree(draft, ignore_errors=True)
-    newest = max((work / "download").glob(f"{package}_*.dsc"), key=lambda p: p.stat().st_mtime)
-    subprocess.run(["dpkg-source", "--no-check", "-x", newest, draft], check=True, stdout=subprocess.DEVNULL)
-    return draft.rename(at)
-
-
-def zones() -> dict[str, bytes]:
+def zones(tzdata: Path) -> dict[str, bytes]:
     """Returns all time zones by name, so that they are the same wherever a function runs."""
-    found = find_spec("tzdata")
-    if not found or not found.origin:
-        sys.exit("the time zones are missing: pip install tzdata")
-    folder = Path(found.origin).parent / "zoneinfo"
+    folder = tzdata / "zoneinfo"
     files = ((path, path.read_bytes()) for path in sorted(folder.rglob("*")) if path.is_file())
     return {path.relative_to(folder).as_posix(): data for path, data in files if data.startswith(b"TZif")}
 
@@ -162,7 +152,7 @@ def patched(path: Path, changes: list[tuple[str, str]]) -> str:
     return text
 
 
-def freeze(source: Path, made: Path) -> None:
+def freeze(source: Path, tzdata: Path, made: Path) -> None:
     """Writes the bytecode of all modules to one file, and generates their table in C."""
     found: list[tuple[str, bytes, bool]] = []
 
@@ -177,22 +167,23 @@ def freeze(source: Path, made: Path) -> None:
     for package in PACKAGES.split():
         for path in sorted((lib / package).glob("*.py")):
             name = package.replace("/", ".")
-            add(name if path.stem == "__init__" else f"{name}.{path.stem}", path)
+            if path.stem != "__main__":
+                add(name if path.stem == "__init__" else f"{name}.{path.stem}", path)
     for name in PLAIN.split():
         path = lib / (name.replace(".", "/") + ".py")
         package_path = lib / name.replace(".", "/") / "__init__.py"
         if path.exists() or package_path.exists():
             add(name, path if path.exists() else package_path)
     for path in sorted((HERE.parent / "src" / "weir").glob("*.py")):
-        if path.stem not in ("client", "testing", "_harness", "_roundtrip", "_workflow_harness"):
+        if path.stem not in ("client", "testing", "_harness", "_replay_harness", "_roundtrip", "_workflow_harness"):
             add("weir" if path.stem == "__init__" else f"weir.{path.stem}", path)
-    found.append(("_weir_zones", marshal.dumps(compile(f"ZONES = {zones()!r}", "<zones>", "exec")), False))
+    found.append(("_weir_zones", marshal.dumps(compile(f"ZONES = {zones(tzdata)!r}", "<zones>", "exec")), False))
     (made / "frozen.bin").write_bytes(b"".join(code for _, code, _ in found))
     lines, at = [], 0
     for name, code, package in found:
-        lines.append(f'    {{"{name}", frozen_bytes + {at}, {len(code)}, {int(package)}, 0}},')
+        lines.append(f'    {{"{name}", frozen_bytes + {at}, {len(code)}, {int(package)}}},')
         at += len(code)
-    end = "    {0, 0, 0, 0, 0}};"
+    end = "    {0, 0, 0, 0}};"
     (made / "frozen.c").write_text(
         "\n".join([
             "#include <Python.h>", "#include <internal/pycore_import.h>",
@@ -203,13 +194,11 @@ def freeze(source: Path, made: Path) -> None:
             "static const struct _module_alias aliases[] = {{0, 0}};",
             "const struct _frozen *_PyImport_FrozenBootstrap = bootstrap, *_PyImport_FrozenStdlib = none, *_PyImport_FrozenTest = none;",
             "const struct _module_alias *_PyImport_FrozenAliases = aliases;",
-            "const struct _frozen *PyImport_FrozenModules = library;",
-            "int _Py_Deepfreeze_Init(void) { return 0; }", "void _Py_Deepfreeze_Fini(void) {}", "",
+            "const struct _frozen *PyImport_FrozenModules = library;", "",
         ])
     )  # fmt: skip
     getpath = marshal.dumps(compile((source / "Modules/getpath.py").read_bytes(), "<frozen getpath>", "exec", dont_inherit=True))
     (made / "Python/frozen_modules").mkdir(parents=True, exist_ok=True)
-    (made / "Objects").mkdir(exist_ok=True)
     (made / "Python/frozen_modules/getpath.h").write_text(f"const unsigned char _Py_M__getpath[] = {{{','.join(map(str, getpath))}}};\n")
 
 
@@ -234,82 +223,82 @@ def config(made: Path) -> None:
     )
 
 
-def compiler() -> list[str]:
-    try:
-        import ziglang
-    except ImportError:
-        sys.exit("the compiler is missing: pip install ziglang")
-    return [os.path.join(os.path.dirname(ziglang.__file__), "zig"), "cc", "-target", "wasm32-wasi"]
+def c_files(source: Path) -> list[str]:
+    """Returns CPython's files to compile, relative to its source."""
+    omitted = {f"Python/{name}.c" for name in NOT_IN_PYTHON.split()}
+    patterns = ("Parser/**/*.c", "Objects/*.c", "Python/*.c")
+    files = sorted({path.relative_to(source).as_posix() for pattern in patterns for path in source.glob(pattern)} - omitted)
+    files += [f"Modules/{name}.c" for names in [CORE, *MODULES.values()] for name in names.split()]
+    return files + [f"Modules/_decimal/libmpdec/{name}.c" for name in MPDEC.split()]
+
+
+def licenses(source: Path, zlib: Path) -> str:
+    """Returns the licenses of the code that the module contains."""
+    hacl = (source / "Modules/_hacl/Hacl_Hash_SHA2.c").read_text().partition("*/")[0] + "*/\n"
+    files = (source / "LICENSE", source / "Doc/license.rst", source / "Modules/expat/COPYING", zlib / "LICENSE")
+    return "\n".join([*(path.read_text() for path in files), hacl])
 
 
 def main() -> None:
     options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     options.add_argument("out", type=Path, help="the output file")
-    options.add_argument("--source", type=Path, help="CPython 3.11's source; default: Debian's")
-    options.add_argument("--zlib", type=Path, help="zlib's source; default: Debian's")
-    options.add_argument("--work", type=Path, help="the directory that caches intermediate files")
+    options.add_argument("--source", type=Path, required=True, help="CPython's source")
+    options.add_argument("--zlib", type=Path, required=True, help="zlib's source")
+    options.add_argument("--tzdata", type=Path, required=True, help="the Python package tzdata")
+    options.add_argument("--zig", type=Path, required=True, help="the compiler")
+    options.add_argument("--work", type=Path, required=True, help="the directory that caches intermediate files")
     o = options.parse_args()
-    if sys.version_info[:2] != (3, 11):
-        sys.exit(f"this is Python {sys.version.split()[0]}; run it with 3.11, whose bytecode it freezes")
-    work = (o.work or Path(tempfile.mkdtemp())).absolute()
-    made = work / "made"
+    if not sys.version.startswith(VERSION + "."):
+        sys.exit(f"this is Python {sys.version.split()[0]}; run it with {VERSION}, whose bytecode it freezes")
+    source, zlib, made = o.source.absolute(), o.zlib.absolute(), o.work.absolute()
     made.mkdir(parents=True, exist_ok=True)
-    source = o.source.absolute() if o.source else debian_source(work, "python3.11", work / "source")
-    zlib = o.zlib.absolute() if o.zlib else debian_source(work, "zlib", work / "zlib")
-    freeze(source, made)
+    freeze(source, o.tzdata, made)
     config(made)
-    (made / "random.c").write_text(patched(source / "Modules/_randommodule.c", RANDOM_CHANGES))
+    (made / "LICENSE").write_text(licenses(source, zlib))
 
-    cc = compiler()
-    include = [f"-I{p}" for p in (made / "Objects", HERE, source / "Include", source / "Include/internal", source / "Python")]
-    excluded = NOT_IN_PYTHON.split()
-    files = [p.relative_to(source) for folder in ("Parser", "Objects") for p in sorted((source / folder).glob("*.c"))]
-    files += [
-        p.relative_to(source)
-        for p in sorted((source / "Python").glob("*.c"))
-        if p.stem not in excluded and not p.stem.startswith("dynload_")
-    ]
-    files += [Path(f"Modules/{f}.c") for all in [CORE, *MODULES.values()] for f in all.split()]
-    files += [Path(f"Modules/_decimal/libmpdec/{f}.c") for f in MPDEC.split()]
-    files += [zlib / f"{f}.c" for f in ZLIB.split()]
+    folders = "Include Include/internal Python Modules Modules/_decimal/libmpdec Modules/_hacl/include Modules/expat"
+    cc = [str(o.zig), "cc", "-target", "wasm32-wasi", *FLAGS]
+    cc += [f"-I{path}" for path in (made, HERE, *(source / folder for folder in folders.split()), zlib)]
+    cc += [f"-ffile-prefix-map={path}=." for path in (made, HERE.parents[1], source, zlib)]
+    settings = (HERE / "pyconfig.h").read_text()
 
-    # Objects are rebuilt if the flags, the compiler or the source change.
-    same = repr((FLAGS, PER_FILE, cc, (HERE / "pyconfig.h").read_bytes(), str(source), version("ziglang")))
-    objects_of_these = made / hashlib.sha256(same.encode()).hexdigest()[:16]
-    objects_of_these.mkdir(exist_ok=True)
-
-    def build(file: Path) -> Path:
-        out = objects_of_these / f"{file.parent.name}_{file.stem}.o"
-        if out.exists() and o.work:
+    def build(root: Path, file: str) -> Path:
+        path, changes = root / file, C_CHANGES.get(file)
+        command = [*cc, "-Os" if file.startswith(tuple(COLD.split())) else "-O2", *PER_FILE.get(file, [])]
+        if file.startswith("Modules/_decimal/"):
+            command += ["-DCONFIG_32=1", "-DANSI=1"]
+        inputs = repr((command, settings, str(path), changes)).replace(str(made.parent), "")  # the paths contain the packages' checksums
+        digest = hashlib.sha256(inputs.encode()).hexdigest()
+        out = made / f"{path.stem}-{digest[:16]}.o"
+        if out.exists():
             return out
-        flags = [*FLAGS, *PER_FILE.get(str(file), [])]
-        if "_decimal" in str(file):
-            flags += [f"-I{source}/Modules/_decimal/libmpdec", "-DCONFIG_32=1", "-DANSI=1"]
-        if "_io" in str(file):
-            flags += [f"-I{source}/Modules/_io"]
-        if "expat" in str(file) or "_elementtree" in str(file):
-            flags += [f"-I{source}/Modules/expat", "-DXML_POOR_ENTROPY"]  # the sandbox is deterministic
-        if file.stem == "zlibmodule":
-            flags += [f"-I{zlib}"]
+        if changes:
+            (made / path.name).write_text(patched(path, changes))
+            command, path = [*command, f"-I{path.parent}"], made / path.name
         draft = out.with_suffix(".draft")
-        subprocess.run([*cc, *flags, *include, "-c", source / file, "-o", draft], check=True)
-        draft.rename(out)
-        return out
+        subprocess.run([*command, "-c", path, "-o", draft], check=True)
+        return draft.rename(out)
 
-    with ThreadPoolExecutor(os.cpu_count()) as pool:
-        objects = list(pool.map(build, files))
-    o.out.parent.mkdir(parents=True, exist_ok=True)
-    own = [made / "config.c", made / "frozen.c", made / "random.c", HERE / "bridge.c"]
+    files = [(source, file) for file in c_files(source)] + [(zlib, f"{name}.c") for name in ZLIB.split()]
+    with ThreadPoolExecutor(os.process_cpu_count()) as pool:
+        jobs = [pool.submit(build, *file) for file in files]
+        for done, job in enumerate(as_completed(jobs), 1):
+            if job.exception():
+                pool.shutdown(cancel_futures=True)
+                job.result()
+            if done % 20 == 0 or done == len(jobs):
+                print(f"progress: compiled {done} of {len(jobs)} files", flush=True)
+    print("progress: linking", flush=True)
+    own = [made / "bridge.o", made / "config.c", made / "frozen.c"]  # as an object, the bridge takes precedence over the C library
+    subprocess.run([*cc, "-O2", "-std=gnu2x", f"-I{SDK_C}", "-c", HERE / "bridge.c", "-o", own[0]], check=True)
     link = ["-mexec-model=reactor", "-Wl,-z,stack-size=2097152", "-Wl,--strip-debug", "-Wl,--gc-sections"]
-    emulated = [f"-lwasi-emulated-{name}" for name in ("signal", "getpid", "process-clocks")]
-    subprocess.run(
-        [*cc, *FLAGS, "-std=gnu2x", *include, f"-I{SDK_C}", f"-I{source}/Modules", *link, "-o", o.out, *own, *objects, *emulated, "-lm"],
-        check=True,
-    )
-    print(f"{o.out}: {o.out.stat().st_size / 1e6:.1f} MB, Python {sysconfig.get_python_version()}")
-    if not o.work:
-        shutil.rmtree(work)
+    libraries = [*(f"-lwasi-emulated-{name}" for name in ("signal", "getpid", "process-clocks")), "-lm"]
+    objects = [job.result() for job in jobs]
+    subprocess.run([*cc, "-O2", "-std=gnu2x", *link, "-o", o.out, *own, *objects, *libraries], check=True)
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except subprocess.CalledProcessError as e:
+        sys.exit(e.returncode)  # the compiler has printed the reason

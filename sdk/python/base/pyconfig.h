@@ -1,9 +1,10 @@
-/* The definitions that CPython 3.11's configure generates for WASI with zig's wasi-libc. They are checked in because
+/* The definitions that CPython 3.13's configure generates for WASI with zig's wasi-libc. They are checked in because
  * configure takes longer than the rest of the build. Dynamic loading is omitted, because there are no files to load. */
 #ifndef Py_PYCONFIG_H
 #define Py_PYCONFIG_H
 #define _GNU_SOURCE 1
 #define ALIGNOF_LONG 4
+#define ALIGNOF_MAX_ALIGN_T 16
 #define ALIGNOF_SIZE_T 4
 #define DOUBLE_IS_LITTLE_ENDIAN_IEEE754 1
 #define HAVE_ACCEPT 1
@@ -21,9 +22,8 @@
 #define HAVE_CLOCK_GETRES 1
 #define HAVE_CLOCK_GETTIME 1
 #define HAVE_CLOCK_NANOSLEEP 1
+#define HAVE_CLOCK_T 1
 #define HAVE_CONFSTR 1
-#define HAVE_CRYPT_H 1
-#define HAVE_CRYPT_R 1
 #define HAVE_DECL_RTLD_DEEPBIND 0
 #define HAVE_DECL_RTLD_GLOBAL 1
 #define HAVE_DECL_RTLD_LAZY 1
@@ -86,7 +86,6 @@
 #define HAVE_LONG_DOUBLE 1
 #define HAVE_LSTAT 1
 #define HAVE_MBRTOWC 1
-#define HAVE_MEMORY_H 1
 #define HAVE_MEMRCHR 1
 #define HAVE_MKDIRAT 1
 #define HAVE_MKTIME 1
@@ -114,7 +113,6 @@
 #define HAVE_READV 1
 #define HAVE_REALPATH 1
 #define HAVE_RENAMEAT 1
-#define HAVE_RPC_RPC_H 1
 #define HAVE_SCHED_H 1
 #define HAVE_SETLOCALE 1
 #define HAVE_SETVBUF 1
@@ -123,12 +121,13 @@
 #define HAVE_SIGNAL_H 1
 #define HAVE_SNPRINTF 1
 #define HAVE_SOCKADDR_STORAGE 1
+#define HAVE_SOCKLEN_T 1
 #define HAVE_SPAWN_H 1
 #define HAVE_SSIZE_T 1
 #define HAVE_STATVFS 1
 #define HAVE_STAT_TV_NSEC 1
-#define HAVE_STDARG_PROTOTYPES 1
 #define HAVE_STDINT_H 1
+#define HAVE_STDIO_H 1
 #define HAVE_STDLIB_H 1
 #define HAVE_STD_ATOMIC 1
 #define HAVE_STRFTIME 1
@@ -191,9 +190,8 @@
 #define HAVE_WRITEV 1
 #define MAJOR_IN_SYSMACROS 1
 #define PTHREAD_KEY_T_IS_COMPATIBLE_WITH_INT 1
-#define PY_BUILTIN_HASHLIB_HASHES "md5,sha1,sha256,sha512,sha3,blake2"
+#define PY_BUILTIN_HASHLIB_HASHES "md5,sha1,sha2,sha3,blake2"
 #define PY_COERCE_C_LOCALE 1
-#define PY_FORMAT_SIZE_T "z"
 #define PY_SSL_DEFAULT_CIPHERS 1
 #define PY_SUPPORT_TIER 3
 #define RETSIGTYPE void
@@ -218,7 +216,6 @@
 #define STDC_HEADERS 1
 #define STRICT_SYSV_CURSES /* Don't use ncurses extensions */
 #define SYS_SELECT_WITH_SYS_TIME 1
-#define TIME_WITH_SYS_TIME 1
 #define WITH_DECIMAL_CONTEXTVAR 1
 #define WITH_DOC_STRINGS 1
 #define WITH_FREELISTS 1
@@ -236,6 +233,4 @@
 #define _XOPEN_SOURCE_EXTENDED 1
 #define __BSD_VISIBLE 1
 #define WITH_PYMALLOC 1
-
-_Noreturn void pthread_exit(void *result); /* not in wasi-libc; bridge.c defines it */
 #endif

@@ -2,8 +2,8 @@
  * value, and is built once from the class that a script declares. */
 #include <Python.h>
 #include <datetime.h>
-#include <structmember.h>
 #include "internal/pycore_call.h"
+#include "internal/pycore_long.h"
 #include "internal/pycore_object.h"
 #include "script.h"
 
@@ -70,7 +70,7 @@ static bool shape_read(shape *s, PyObject *t) {
         s->names[i] = name;
         if (in_class && Py_IS_TYPE(in_class, &PyMemberDescr_Type)) {
             PyMemberDef *member = ((PyMemberDescrObject *)in_class)->d_member;
-            if (member->type == T_OBJECT_EX) s->slots[i] = member->offset;
+            if (member->type == Py_T_OBJECT_EX) s->slots[i] = member->offset;
         }
     }
     return (s->of_class = row_class_of(s, plain_init)) != NULL;
@@ -80,9 +80,7 @@ static bool shape_read(shape *s, PyObject *t) {
 SCRIPT_INLINE PyObject *instance_new(const shape *s) {
     row_class *k = s->of_class;
     if (k->spare_count) return k->spare[--k->spare_count];
-    PyObject *o = s->cls->tp_alloc(s->cls, 0);
-    if (o && _PyObject_InitializeDict(o)) Py_CLEAR(o);
-    return o;
+    return s->cls->tp_alloc(s->cls, 0);
 }
 
 /* Passes a decoded instance to a hook of _instances.py. Either can be NULL. The result is NULL if the hook raises. */
@@ -150,7 +148,7 @@ static row_class *row_class_of(const shape *s, bool plain_init) {
     if (!(k = PyMem_Calloc(1, sizeof *k))) return PyErr_NoMemory(), NULL;
     *k = (row_class){.next = row_classes, .members = *s, .version = cls->tp_version_tag};
     k->members.of_class = row_classes = k;
-    bool slots_only = cls->tp_basicsize == (Py_ssize_t)(sizeof(PyObject) + s->count * sizeof(PyObject *)) && !cls->tp_dictoffset;
+    bool slots_only = cls->tp_basicsize == (Py_ssize_t)(sizeof(PyObject) + s->count * sizeof(PyObject *)) && !cls->tp_dictoffset && !cls->tp_weaklistoffset;
     for (uint32_t m = 0; m < s->count; m++) slots_only = slots_only && s->slots[m];
     if (slots_only) k->spare = PyMem_Malloc(MAX_SPARE_INSTANCES * sizeof *k->spare);
     if (plain_init && k->version && Py_IS_TYPE(cls, &PyType_Type) && cls->tp_new == PyBaseObject_Type.tp_new && cls->tp_setattro == PyObject_GenericSetAttr)
@@ -165,12 +163,13 @@ _Static_assert(PyLong_SHIFT == 30, "an int with up to two digits fits in 64 bits
 SCRIPT_INLINE PyObject *integer_from(int64_t v) {
     uint64_t magnitude = v < 0 ? 0 - (uint64_t)v : (uint64_t)v;
     if (magnitude <= 256 || magnitude >> 2 * PyLong_SHIFT) return v == (long)v ? PyLong_FromLong((long)v) : PyLong_FromLongLong(v);
-    PyLongObject *o = PyObject_Malloc(offsetof(PyLongObject, ob_digit) + 2 * sizeof(digit));
+    PyLongObject *o = PyObject_Malloc(offsetof(PyLongObject, long_value.ob_digit) + 2 * sizeof(digit));
     if (!o) return PyErr_NoMemory();
     Py_ssize_t digits = magnitude >> PyLong_SHIFT ? 2 : 1;
-    o->ob_digit[1] = (digit)(magnitude >> PyLong_SHIFT);
-    o->ob_digit[0] = (digit)(magnitude & PyLong_MASK);
-    o->ob_base = (PyVarObject){{1, &PyLong_Type}, v < 0 ? -digits : digits};
+    o->long_value.ob_digit[1] = (digit)(magnitude >> PyLong_SHIFT);
+    o->long_value.ob_digit[0] = (digit)(magnitude & PyLong_MASK);
+    o->ob_base = (PyObject){.ob_refcnt = 1, .ob_type = &PyLong_Type};
+    _PyLong_SetSignAndDigitCount(o, v < 0 ? -1 : 1, digits);
     return (PyObject *)o;
 }
 
@@ -179,10 +178,10 @@ SCRIPT_INLINE bool integer_member(const shape *s, PyObject *o, uint32_t m, int64
     if (s->kids[m].kind != WEIR_INT64 || !s->slots[m] || !Py_IS_TYPE(o, s->cls)) return false;
     PyLongObject *v = *(PyLongObject **)(void *)((char *)o + s->slots[m]);
     if (!v || !PyLong_CheckExact(v)) return false;
-    Py_ssize_t digits = Py_ABS(Py_SIZE(v));
-    int64_t magnitude = digits ? v->ob_digit[0] : 0;
-    if (digits == 2) magnitude |= (int64_t)v->ob_digit[1] << PyLong_SHIFT;
-    *to = Py_SIZE(v) < 0 ? -magnitude : magnitude;
+    Py_ssize_t digits = _PyLong_DigitCount(v);
+    int64_t magnitude = digits ? v->long_value.ob_digit[0] : 0;
+    if (digits == 2) magnitude |= (int64_t)v->long_value.ob_digit[1] << PyLong_SHIFT;
+    *to = _PyLong_IsNegative(v) ? -magnitude : magnitude;
     return digits <= 2;
 }
 
@@ -190,7 +189,7 @@ SCRIPT_INLINE PyObject *string_from(const unsigned char *p, uint32_t n) {
     if (n < 2 || !is_ascii(p, n)) return PyUnicode_FromStringAndSize((const char *)p, n);
     PyASCIIObject *o = PyObject_Malloc(sizeof *o + n + 1);
     if (!o) return PyErr_NoMemory();
-    *o = (PyASCIIObject){{1, &PyUnicode_Type}, .length = n, .hash = -1, .state = {.kind = PyUnicode_1BYTE_KIND, .compact = 1, .ascii = 1, .ready = 1}};
+    *o = (PyASCIIObject){{.ob_refcnt = 1, .ob_type = &PyUnicode_Type}, .length = n, .hash = -1, .state = {.kind = PyUnicode_1BYTE_KIND, .compact = 1, .ascii = 1}};
     memcpy(o + 1, p, n);
     ((char *)(o + 1))[n] = 0;
     return (PyObject *)o;
@@ -260,7 +259,7 @@ static PyObject *decimal_from(const unsigned char *p, uint8_t scale) {
 
 static bool decimal_of(PyObject *v, const shape *s, weir_dec128 *to) {
     PyObject *number = PyObject_CallFunction(decimal_out, "Oii", v, s->precision, s->scale);
-    int failed = !number || _PyLong_AsByteArray((PyLongObject *)number, (unsigned char *)to, 16, 1, 1);
+    int failed = !number || _PyLong_AsByteArray((PyLongObject *)number, (unsigned char *)to, 16, 1, 1, 1);
     Py_XDECREF(number);
     return !failed;
 }

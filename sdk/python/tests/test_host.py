@@ -168,6 +168,29 @@ def test_a_full_cache_costs_no_row_and_tokens_do_not_repeat(tmp_path: Path) -> N
 def test_newer_syntax_is_reported_with_the_version_of_the_sandbox(tmp_path: Path) -> None:
     project = tmp_path / "project"
     shutil.copytree(PROJECTS / "hoard", project)
-    (project / "hoard.py").write_text("type Size = int\n")
-    with pytest.raises(AssertionError, match=r"hoard\.py:1: SyntaxError: invalid syntax \(functions run on Python 3\.11\)"):
+    (project / "hoard.py").write_text("lazy import json\n")
+    with pytest.raises(AssertionError, match=r"hoard\.py:1: SyntaxError: invalid syntax \(functions run on Python 3\.13\)"):
         run(str(project), [], "out", work=tmp_path)
+
+
+def test_deep_recursion_through_c_raises_an_exception(tmp_path: Path) -> None:
+    cases = "json.loads,json.dumps,pickle,reduce,compare,getattr,repr,sort,substitute,generator,cache,compile"
+    want = [*(f"{case}: RecursionError" for case in cases.split(",")), "marshal: ValueError", "parse: MemoryError", "moderate"]
+    got, _ = run("recursion", [{"what": text.partition(":")[0]} for text in want], "out", work=tmp_path)
+    assert ([row["what"] for row in got["out"]], got["dead_letters"]) == (want, [])
+
+
+def test_frozen_modules_can_be_imported_unless_they_require_a_missing_one(tmp_path: Path) -> None:
+    project = tmp_path / "project"
+    shutil.copytree(PROJECTS / "recursion", project)
+    (project / "recursion.py").write_text(
+        "import _imp, dataclasses, importlib, weir\n"
+        "Case = dataclasses.make_dataclass('Case', [('what', str)])\n"
+        "@weir.flat_map\ndef recurse(case: Case) -> list[Case]:\n"
+        "    for name in _imp._frozen_module_names():\n"
+        "        try:\n            importlib.import_module(name)\n"
+        "        except ImportError:\n            yield Case(name)\n"
+    )
+    got, _ = run(str(project), [{"what": ""}], "out", work=tmp_path)
+    incomplete = "encodings.bz2_codec encodings.mbcs encodings.oem logging.config logging.handlers unittest.async_case unittest.mock"
+    assert ([row["what"] for row in got["out"]], got["dead_letters"]) == (incomplete.split(), [])

@@ -5,12 +5,10 @@ from __future__ import annotations
 import dataclasses
 import json
 import re
-from typing import Any, TypeVar, dataclass_transform
+from typing import Any, dataclass_transform
 
 from . import _json, _schema
 from ._function import ONE, ROW, Function, Handler, Port, state
-
-C = TypeVar("C", bound=type)
 
 
 class Aggregate(Function[..., Any]):
@@ -67,7 +65,7 @@ class Aggregate(Function[..., Any]):
 
 
 @dataclass_transform(field_specifiers=(dataclasses.field,))
-def aggregate(cls: C) -> C:
+def aggregate[C: type](cls: C) -> C:
     """Declares a class as an aggregate function for SQL, named after the class in lowercase.
 
     The fields are the state of a group, as with @weir.state. add(self, ...) adds the arguments of one row, and

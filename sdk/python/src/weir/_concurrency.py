@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from . import _endpoint, _tasks
 from ._outcome import Canceled
 from ._tasks import Branch, LostRace, Task
 
-T = TypeVar("T")
 
-
-def _run(awaitables: Sequence[Awaitable[T]]) -> list[Task[T]]:
+def _run[T](awaitables: Sequence[Awaitable[T]]) -> list[Task[T]]:
     """Starts all awaitables in order, or none."""
     for awaitable in awaitables:
         if not hasattr(awaitable, "__await__"):
@@ -24,7 +22,7 @@ def _run(awaitables: Sequence[Awaitable[T]]) -> list[Task[T]]:
     return tasks
 
 
-def start(awaitable: Awaitable[T]) -> Task[T]:
+def start[T](awaitable: Awaitable[T]) -> Task[T]:
     """Starts a workflow's step or coroutine without waiting. Unless it loses a race, it completes before the handler ends."""
     [task] = _run([awaitable])
     task._started = True

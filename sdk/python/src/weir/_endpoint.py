@@ -115,7 +115,7 @@ def _issue(head: str, body: bytes) -> bytes:
 
 
 @types.coroutine
-def _end_round() -> Generator[Any, None, None]:
+def _end_round() -> Generator[Any]:
     """Waits until the responses of the current round are delivered."""
     yield _SUSPEND
 

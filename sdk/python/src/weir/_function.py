@@ -7,16 +7,11 @@ import dataclasses
 import typing
 from collections.abc import Callable
 from datetime import datetime, timedelta
-from typing import Annotated, Any, Generic, ParamSpec, TypeVar, dataclass_transform
+from typing import Annotated, Any, dataclass_transform
 
 from . import _defaults, _schema
 from ._endpoint import Endpoint, synchronous
 from ._handles import Context, EventTimer, Kind, List, Map, Output, ProcessingTimer
-
-P = ParamSpec("P")
-R = TypeVar("R")
-C = TypeVar("C", bound=type)
-F = TypeVar("F", bound=Callable[..., Any])
 
 # The kinds of arguments and results, as in base/bridge.c.
 GIVEN, ROW, STATE, FIRED, KIND = range(5)
@@ -46,7 +41,7 @@ def keep(ttl: timedelta | None = None, *, on_read: bool = False, max_bytes: int 
 
 
 @dataclass_transform(field_specifiers=(dataclasses.field,))
-def state(cls: C) -> C:
+def state[C: type](cls: C) -> C:
     """Declares a class as keyed state. It becomes a dataclass, and a new key starts with the fields' defaults."""
     made: Any = dataclasses.dataclass(slots=True)(cls)
     for f in dataclasses.fields(made):
@@ -57,7 +52,7 @@ def state(cls: C) -> C:
 
 
 @dataclass_transform(field_specifiers=(dataclasses.field,))
-def config(cls: C) -> C:
+def config[C: type](cls: C) -> C:
     """Declares a class as a function's configuration. It becomes a dataclass, and its fields can have defaults."""
     made: Any = dataclasses.dataclass(slots=True)(cls)
     made.__weir__ = "config"
@@ -131,7 +126,7 @@ class Handler:
 declared: list[Function[..., Any]] = []
 
 
-class Function(Generic[P, R]):
+class Function[**P, R]:
     """A function that pipelines can run. Calling it directly calls the undecorated function."""
 
     type = ""  # of a stateful function
@@ -157,7 +152,7 @@ class Function(Generic[P, R]):
     def __call__(self, *args: P.args, **kwargs: P.kwargs) -> R:
         return self.call(*args, **kwargs)
 
-    def input(self, *, key: str | tuple[str, ...] = ()) -> Callable[[F], F]:
+    def input[F: Callable[..., Any]](self, *, key: str | tuple[str, ...] = ()) -> Callable[[F], F]:
         """Declares another input, named after the first parameter of its handler."""
 
         def add(call: F) -> F:
@@ -166,12 +161,12 @@ class Function(Generic[P, R]):
 
         return add
 
-    def broadcast(self, call: F) -> F:
+    def broadcast[F: Callable[..., Any]](self, call: F) -> F:
         """Declares a broadcast input. Its rows have no key, and the maps that its handler takes are broadcast state."""
         self.handlers.append(Handler(call, broadcast=True))
         return call
 
-    def timer(self, call: F) -> F:
+    def timer[F: Callable[..., Any]](self, call: F) -> F:
         """Declares the handler of the timer with the same name. A datetime parameter receives the timer's time."""
         self.handlers.append(Handler(call, timer=call.__name__))
         return call
@@ -367,22 +362,22 @@ def _names(key: str | tuple[str, ...]) -> tuple[str, ...]:
     return (key,) if isinstance(key, str) else tuple(key)
 
 
-def map(call: Callable[P, R]) -> Function[P, R]:
+def map[**P, R](call: Callable[P, R]) -> Function[P, R]:
     """Declares a stateless function that returns one row per input row, or None."""
     return Function(call, ())
 
 
-def filter(call: Callable[P, bool]) -> Function[P, bool]:
+def filter[**P](call: Callable[P, bool]) -> Function[P, bool]:
     """Declares a function that keeps the rows for which it returns true."""
     return Function(call, (), WHETHER)
 
 
-def flat_map(call: Callable[P, R]) -> Function[P, R]:
+def flat_map[**P, R](call: Callable[P, R]) -> Function[P, R]:
     """Declares a function that yields or returns any number of rows per input row."""
     return Function(call, ())
 
 
-def columns(call: Callable[P, R]) -> Function[P, R]:
+def columns[**P, R](call: Callable[P, R]) -> Function[P, R]:
     """Declares a vectorized function, which receives a few thousand rows at a time and is much faster.
 
     The first parameter and the result are dataclasses whose fields are columns, such as Sequence[float]. Numeric
@@ -394,12 +389,12 @@ def columns(call: Callable[P, R]) -> Function[P, R]:
     return Function(call, (), COLUMNS)
 
 
-def process(call: Callable[P, R]) -> Function[P, R]:
+def process[**P, R](call: Callable[P, R]) -> Function[P, R]:
     """Declares a function without a key that has side outputs, several inputs or a configuration."""
     return Function(call, ())
 
 
-def keyed(*, key: str | tuple[str, ...]) -> Callable[[Callable[P, R]], Function[P, R]]:
+def keyed[**P, R](*, key: str | tuple[str, ...]) -> Callable[[Callable[P, R]], Function[P, R]]:
     """Declares a keyed function with state and timers."""
     if not key:
         raise TypeError("a key requires at least one column: @weir.keyed(key='user')")

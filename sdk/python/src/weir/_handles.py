@@ -5,16 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 from enum import IntEnum
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any
 
 from . import _host
 
 if TYPE_CHECKING:
     from random import Random
-
-T = TypeVar("T")
-K = TypeVar("K")
-V = TypeVar("V")
 
 
 class Kind(IntEnum):
@@ -94,7 +90,7 @@ class ProcessingTimer(_Timer):
     __slots__ = ()
 
 
-class Output(_Numbered, Generic[T]):
+class Output[T](_Numbered):
     """A side output."""
 
     __slots__ = ()
@@ -104,7 +100,7 @@ class Output(_Numbered, Generic[T]):
         _host.current.emit(self._at, row, at, kind)
 
 
-class Map(_Numbered, Generic[K, V]):
+class Map[K, V](_Numbered):
     """A map of any size that stays in the host. Each access reads one entry, and iteration is in key order.
 
     If the handler of a broadcast input takes the map, it is broadcast state, which all other handlers can read.
@@ -146,7 +142,7 @@ class Map(_Numbered, Generic[K, V]):
         _host.current.clear(self._at)
 
 
-class List(_Numbered, Generic[T]):
+class List[T](_Numbered):
     """A list of any size that stays in the host."""
 
     __slots__ = ()

@@ -88,7 +88,7 @@ def reason(e: BaseException, handler: Any = None) -> str:
     if isinstance(e, ModuleNotFoundError):
         return f"{where}{type(e).__name__}: {e}{_importer.explain_missing(e)}"
     if isinstance(e, SyntaxError) and e.filename:
-        return f"{e.filename}:{e.lineno}: {type(e).__name__}: {e.msg} (functions run on Python 3.11)"
+        return f"{e.filename}:{e.lineno}: {type(e).__name__}: {e.msg} (functions run on Python 3.13)"
     if not where and handler is not None and not handler.__code__.co_filename.startswith("<"):
         where = f"{handler.__code__.co_filename}:{handler.__code__.co_firstlineno}: {handler.__name__}(): "
     if isinstance(e, MemoryError) and not e.args:

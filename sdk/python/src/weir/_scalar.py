@@ -6,17 +6,14 @@ import dataclasses
 import sys
 from collections.abc import Callable, Iterator
 from types import CodeType, ModuleType
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 from . import _schema
 from ._endpoint import Endpoint
 from ._function import ONE, ROW, Function, Handler, Port
 
-P = ParamSpec("P")
-R = TypeVar("R")
 
-
-class Scalar(Function[P, R]):
+class Scalar[**P, R](Function[P, R]):
     """Runs a plain function on rows that have one column per argument."""
 
     def resolve(self) -> None:
@@ -52,7 +49,7 @@ def _rows(h: Handler) -> tuple[type, type]:
     return takes, dataclasses.make_dataclass("Result", [("value", known["return"])], slots=True)
 
 
-def scalar(call: Callable[P, R]) -> Function[P, R]:
+def scalar[**P, R](call: Callable[P, R]) -> Function[P, R]:
     """Declares a scalar function for SQL. If an argument is NULL and its type does not allow None, the result is NULL.
 
     An async function can also take parameters of type weir.Endpoint, which are not arguments in SQL.

@@ -8,16 +8,11 @@ import typing
 from binascii import a2b_base64
 from collections.abc import Callable
 from datetime import timedelta
-from typing import Any, Generic, ParamSpec, TypeVar
+from typing import Any
 
 from . import _host, _json, _schema
-from ._function import GIVEN, ROW, STATE, F, Function, Handler, Port, _bare
+from ._function import GIVEN, ROW, STATE, Function, Handler, Port, _bare
 from ._handles import EventTimer, Kind, Output, ProcessingTimer
-
-P = ParamSpec("P")
-R = TypeVar("R")
-T = TypeVar("T")
-C = TypeVar("C", bound=type)
 
 SEND, SEND_AFTER, CANCEL = range(3)
 ANSWER = "io.weir/answer"
@@ -92,7 +87,7 @@ class Response:
     """Why the request failed. It is empty on success."""
 
 
-def typename(name: str) -> Callable[[C], C]:
+def typename[C: type](name: str) -> Callable[[C], C]:
     """Sets the type name of a message class: put @weir.typename("shop/order") above the dataclass.
 
     The default is "io.weir/json", which JSON records from topics and from the CLI also have.
@@ -181,7 +176,7 @@ class _Way:
         self._at, self._name = at, name
 
 
-class Egress(_Way, Generic[T]):
+class Egress[T](_Way):
     """An output that the pipeline file maps to a topic: Annotated[weir.Egress[Alert], "shop/alerts"]."""
 
     __slots__ = ()
@@ -214,7 +209,7 @@ class Http(_Way):
         _emit(self._at, row)
 
 
-class Stateful(Function[P, R]):
+class Stateful[**P, R](Function[P, R]):
     """A stateful function. The type of a message selects its handler."""
 
     def __init__(self, call: Callable[P, R], type: str) -> None:
@@ -230,12 +225,12 @@ class Stateful(Function[P, R]):
         """Returns the address of one instance."""
         return Address(self.type, id)
 
-    def message(self, call: F) -> F:
+    def message[F: Callable[..., Any]](self, call: F) -> F:
         """Declares the handler of another message type."""
         self.handlers.append(Handler(call))
         return call
 
-    def answer(self, call: F) -> F:
+    def answer[F: Callable[..., Any]](self, call: F) -> F:
         """Declares the handler of the responses to the weir.Http parameter with the same name."""
         self.answers[call.__name__] = Handler(call)
         return call
@@ -315,6 +310,6 @@ class Stateful(Function[P, R]):
         return h, [given if kind == ROW else held[i] if kind == STATE else thing for kind, i, thing in h.arguments]
 
 
-def stateful(type: str) -> Callable[[Callable[P, R]], Stateful[P, R]]:
+def stateful[**P, R](type: str) -> Callable[[Callable[P, R]], Stateful[P, R]]:
     """Declares a stateful function. Each instance has an address ("namespace/name" and an ID) and its own state."""
     return lambda call: Stateful(call, type)

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Coroutine
 from datetime import timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from . import _host
 from ._outcome import raise_step_error
 from ._tasks import Task
-
-T = TypeVar("T")
 
 MILLISECOND = timedelta(milliseconds=1)
 
@@ -21,7 +19,7 @@ def milliseconds(duration: timedelta | None) -> int | None:
     return None if duration is None else duration // MILLISECOND
 
 
-class Step(Task[T]):
+class Step[T](Task[T]):
     """A request to an endpoint, a call, a sleep or a signal wait."""
 
     __slots__ = ("_index",)
@@ -49,7 +47,7 @@ class Step(Task[T]):
         self._finish(None)
 
 
-class LazyStep(Step[T], Coroutine[Any, Any, T]):
+class LazyStep[T](Step[T], Coroutine[Any, Any, T]):
     """A step that starts when it is first awaited, and that can be used wherever a coroutine is expected."""
 
     __slots__ = ()
@@ -83,7 +81,7 @@ class LazyStep(Step[T], Coroutine[Any, Any, T]):
         self._scheduler.unstarted.pop(self, None)
 
 
-class Wait(LazyStep[T]):
+class Wait[T](LazyStep[T]):
     """A sleep or a signal wait. After a withdrawal, it restarts with the rest of its duration."""
 
     __slots__ = ("_fields", "_ms", "_since")

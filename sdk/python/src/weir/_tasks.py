@@ -11,13 +11,11 @@ import types
 from collections import deque
 from collections.abc import Awaitable, Callable, Generator
 from contextvars import copy_context
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from . import _host
 from ._coroutines import NeverAwaited, check_awaited
 from ._outcome import Canceled, split_response
-
-T_co = TypeVar("T_co", covariant=True)
 
 NEXT = b'{"step":"next"}\n'
 UNSUPPORTED = "a handler can await only endpoints, workflow steps, tasks, weir.gather() and weir.race(); asyncio is not supported"
@@ -27,11 +25,11 @@ class LostRace(BaseException):
     """Raised in a coroutine that has lost a race, so that its finally blocks run."""
 
 
-class Task(Generic[T_co]):
+class Task[T]:
     """A step or a branch of a workflow. It can be awaited and raced any number of times."""
 
     __slots__ = ("_error", "_lost", "_order", "_scheduler", "_started", "_value", "_waiters")
-    _value: T_co
+    _value: T
 
     def __init__(self) -> None:
         self._scheduler = running()
@@ -41,18 +39,18 @@ class Task(Generic[T_co]):
         self._started = False  # by weir.start, so it keeps running when it loses
         self._lost = False
 
-    def __await__(self) -> Generator[Any, None, T_co]:
+    def __await__(self) -> Generator[Any, None, T]:
         self._activate()
         if not self._order:
             yield self
         return self._result()
 
     @types.coroutine
-    def _wait(self) -> Generator[Any, None, None]:
+    def _wait(self) -> Generator[Any]:
         """Waits for a running task, and ignores its outcome."""
         yield self
 
-    def _result(self) -> T_co:
+    def _result(self) -> T:
         if self._error is None:
             return self._value
         self._scheduler.failed.pop(self, None)
@@ -90,12 +88,12 @@ class Task(Generic[T_co]):
         return error
 
 
-class Branch(Task[T_co]):
+class Branch[T](Task[T]):
     """A coroutine, which runs immediately until it must wait. Like an asyncio task, it has its own context variables."""
 
     __slots__ = ("_awaited", "_context", "_coroutine")
 
-    def __init__(self, awaitable: Awaitable[T_co]) -> None:
+    def __init__(self, awaitable: Awaitable[T]) -> None:
         super().__init__()
         self._coroutine, self._context = awaitable.__await__(), copy_context()
         self._awaited: Task[Any] | None = None

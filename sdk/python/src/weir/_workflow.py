@@ -6,21 +6,17 @@ import typing
 from collections.abc import Callable, Coroutine
 from datetime import datetime, timedelta
 from json.encoder import encode_basestring_ascii as _quote
-from typing import Any, Generic, ParamSpec, TypeVar
+from typing import Any
 
 from . import _host
-from ._function import GIVEN, F, _bare
+from ._function import GIVEN, _bare
 from ._outcome import raise_step_error, split_response
 from ._stateful import Address, Mail, Received, Stateful, check_message, decode, encode, name_of
 from ._steps import LazyStep, Wait, milliseconds
 from ._tasks import run_handler
 
-P = ParamSpec("P")
-R = TypeVar("R")
-T = TypeVar("T")
 
-
-class _Call(LazyStep[T]):
+class _Call[T](LazyStep[T]):
     __slots__ = ("_message", "_ms", "_reply", "_to")
 
     def __init__(self, to: Address, message: Any, reply: type[T], timeout: timedelta | None) -> None:
@@ -39,7 +35,7 @@ class _Call(LazyStep[T]):
         self._finish(decode(self._reply, body))
 
 
-class _SignalWait(Wait[T]):
+class _SignalWait[T](Wait[T]):
     __slots__ = ("_of",)
     _consumes_signal = True
 
@@ -65,7 +61,7 @@ class Workflow(Mail):
 
     __slots__ = ()
 
-    def call(self, to: Address, message: Any, reply: type[T], *, timeout: timedelta | None = None) -> Coroutine[Any, Any, T]:
+    def call[T](self, to: Address, message: Any, reply: type[T], *, timeout: timedelta | None = None) -> Coroutine[Any, Any, T]:
         """Sends a message to any stateful function and returns its first reply. Use weir.gather for concurrent calls."""
         return _Call(to, message, reply, timeout)
 
@@ -87,7 +83,7 @@ class Workflow(Mail):
         """Replaces the handler's progress, which is a message of up to 64 KiB."""
         _pass_message("publish", value)
 
-    def progress(self, of: type[T]) -> T | None:
+    def progress[T](self, of: type[T]) -> T | None:
         """In a read-only handler, returns the value that the suspended handler has published last, or None."""
         head, value = split_response(_host.current.request(b'{"step":"progress"}\n') or b"{}")
         if not head.get("typename"):
@@ -97,7 +93,7 @@ class Workflow(Mail):
         return typing.cast(T, decode(of, value))
 
 
-class Signal(Generic[T]):
+class Signal[T]:
     """Messages of a type that has no handler. They are buffered until a handler awaits them."""
 
     __slots__ = ("_of",)
@@ -110,7 +106,7 @@ class Signal(Generic[T]):
         return _SignalWait(self._of, timeout)
 
 
-class WorkflowFunction(Stateful[P, R]):
+class WorkflowFunction[**P, R](Stateful[P, R]):
     """A stateful function whose handlers can be async."""
 
     workflow: dict[str, list[str]]
@@ -121,7 +117,7 @@ class WorkflowFunction(Stateful[P, R]):
         self.workflow = {"signals": [], "read_only": []}
         self._read_only: list[Callable[..., Any]] = []
 
-    def read_only(self, call: F) -> F:
+    def read_only[F: Callable[..., Any]](self, call: F) -> F:
         """Declares a handler that also runs while another is suspended. It cannot await, and its state changes are discarded."""
         self._read_only.append(call)
         return self.message(call)
@@ -156,7 +152,7 @@ class WorkflowFunction(Stateful[P, R]):
         run_handler(h.call(*arguments) if h.is_async else call_synchronous())
 
 
-def workflow(type: str) -> Callable[[Callable[P, R]], WorkflowFunction[P, R]]:
+def workflow[**P, R](type: str) -> Callable[[Callable[P, R]], WorkflowFunction[P, R]]:
     """Declares a stateful function whose handlers can await calls, signals, sleeps and endpoints, even for days.
 
     Weir can run a handler again from its start after any await, so the handler must be deterministic. Each message is

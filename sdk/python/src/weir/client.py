@@ -156,7 +156,7 @@ class Client:
         headers = {"Idempotency-Key": idempotency_key} if idempotency_key else {}
         self._call(f"topics/{_segment(topic)}/batch", body=[_encode_record(r) for r in records], headers=headers)
 
-    def read(self, topic: str, *, start: str | int = "start", follow: bool = False) -> Generator[StoredRecord, None, None]:
+    def read(self, topic: str, *, start: str | int = "start", follow: bool = False) -> Generator[StoredRecord]:
         """Reads a topic from "start", "end", a sequence number or a cursor. With follow, it waits for new records."""
         for r in self._stream(f"topics/{_segment(topic)}/records", {"follow": str(follow).lower()}, "from", str(start), follow):
             yield _decode_record(r)
@@ -185,9 +185,7 @@ class Client:
         """Returns the rows whose leading key columns have the given values. With a session token, omit them for its own rows."""
         return list(self._call(f"views/{_segment(view)}/rows", {"prefix": _encode_prefix(prefix)} | _after(after))["rows"])
 
-    def subscribe(
-        self, view: str, *, keys: Sequence[Any] | None = None, prefix: Any = (), cursor: str = ""
-    ) -> Generator[Event, None, None]:
+    def subscribe(self, view: str, *, keys: Sequence[Any] | None = None, prefix: Any = (), cursor: str = "") -> Generator[Event]:
         """Yields a snapshot of a view, of some keys or of a key prefix, and then the committed changes. It reconnects by itself."""
         if keys is not None and (isinstance(keys, str | bytes) or not keys):
             raise ValueError("keys must be a list of at least one key, or None for all rows")
@@ -269,7 +267,7 @@ class Client:
             time.sleep(backoff * random.uniform(0.5, 1))
             backoff = min(2 * backoff, _MAX_BACKOFF)
 
-    def _stream(self, path: str, query: dict[str, Any], parameter: str, cursor: str, endless: bool) -> Generator[Any, None, None]:
+    def _stream(self, path: str, query: dict[str, Any], parameter: str, cursor: str, endless: bool) -> Generator[Any]:
         """Yields the events of a stream, and resumes after the last one if the connection fails."""
         deadline, backoff = 0.0, _FIRST_BACKOFF  # a stream that never opened is not retried
         while True:
@@ -394,7 +392,7 @@ def _dropped(connection: http.client.HTTPConnection) -> bool:
         return bool(selector.select(0))
 
 
-def _lines(response: http.client.HTTPResponse) -> Generator[bytes, None, None]:
+def _lines(response: http.client.HTTPResponse) -> Generator[bytes]:
     # Unlike readline, read1 fails if the response is truncated.
     pending: list[bytes] = []
     while chunk := response.read1(1 << 16):

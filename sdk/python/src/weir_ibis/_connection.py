@@ -28,7 +28,7 @@ class Connection(Client):
             error = WeirError("unavailable", f"HTTP {response.status}: {text[:200]}")
         raise error
 
-    def rows(self, query: str) -> Generator[list[Any], None, None]:
+    def rows(self, query: str) -> Generator[list[Any]]:
         """Yields the rows of a query as they arrive, so that the result can have any size."""
         with closing(self._connect(self._timeout)) as connection:
             for line in _lines(self._send(connection, "sql", {"format": "ndjson"}, {"sql": query}, {})):
