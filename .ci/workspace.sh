@@ -17,7 +17,7 @@ git checkout --quiet --force --detach "$commit"
 git clean --quiet -ffdx --exclude '/bin/*/'
 
 # These scripts do not replace a tool whose version has changed.
-installers=$(git rev-parse HEAD:.ci/tools.sh HEAD:.ci/types.sh HEAD:.ci/typescript.sh HEAD:.ci/packaging.sh HEAD:.ci/released-sdks.sh | cksum)
+installers=$(git rev-parse HEAD:.ci/tools.sh HEAD:.ci/types.sh HEAD:.ci/typescript.sh HEAD:.ci/packaging.sh | cksum)
 if [ "$(git config weir.installers)" != "$installers" ]; then
     rm -rf bin
     git config weir.installers "$installers"

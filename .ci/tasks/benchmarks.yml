@@ -167,14 +167,10 @@ tasks:
       - WEIR_INDEX_ROWS={{.ROWS}} go test ./platform/proof/e2e -run '^$' -bench '^BenchmarkIndex$' -benchtime 50000x -timeout 1h
 
   bench:guests:
-    desc: 'Compare the CPU time of guests with the latest release and with Wasmtime: task bench:guests -- go python'
+    desc: 'Compare the CPU time of a counter in the sandbox and on Wasmtime: task bench:guests -- go python'
     deps: [python, rust, typescript, 'guests:bench']
     cmds:
-      - task: released:sdks
       - go build -o bin/guests/ ./platform/proof/bench/guests/...
-      - cp -r platform/proof/bench/guests/replay bin/released-sdks/
-      - go -C bin/released-sdks build -o bin/guests/ ./replay
-      - GOOS=wasip1 GOARCH=wasm go -C bin/released-sdks/sdk/go build -buildmode=c-shared -o ../../bin/bench.wasm ./internal/benchguest
       - python3 -m venv bin/guests/venv
       - bin/guests/venv/bin/pip install --quiet --disable-pip-version-check wasmtime==51.0.0
       - bin/guests/venv/bin/python platform/proof/bench/guests/compare.py {{.CLI_ARGS}}

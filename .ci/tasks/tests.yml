@@ -19,7 +19,6 @@ tasks:
       - task: guests
       - task: python
       - task: typescript
-      - task: released:sdks
 
   tools:
     desc: Install the servers, toolchains and browser that the tests use (Debian only)

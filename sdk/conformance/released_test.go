@@ -26,9 +26,6 @@ func latestRelease(t *testing.T) string {
 // useReleasedSDKs makes the languages build their modules from the SDKs and cases of a release.
 func useReleasedSDKs(t *testing.T, commit string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("-short: released SDKs are not built")
-	}
 	released := inRepository(t, "bin/released-sdks-"+commit)
 	if !exists(filepath.Join(released, "commit")) {
 		skip(t, "the released SDKs are missing: sh .ci/released-sdks.sh "+commit)
@@ -41,6 +38,9 @@ func useReleasedSDKs(t *testing.T, commit string) {
 // Modules that the released SDKs build, with the released script runtimes, pass the released cases on today's host. The
 // SDKs of earlier releases are tested if they have been built.
 func TestReleasedSDKsStillConform(t *testing.T) {
+	if !*allReleases {
+		t.Skip("only with -all-releases: go tool task test:compat")
+	}
 	for _, commit := range strings.Fields(string(read(t, inRepository(t, ".ci/released")))) {
 		if commit = commit[:7]; commit == latestRelease(t) || exists(inRepository(t, "bin/released-sdks-"+commit+"/commit")) {
 			t.Run(commit, func(t *testing.T) {

@@ -1,4 +1,4 @@
-"""Measures the CPU time per row of the benchmark functions in Weir's sandbox, in the released sandbox and on Wasmtime.
+"""Measures the CPU time per row of the benchmark functions in Weir's sandbox and on Wasmtime.
 
 Run it with `go tool task bench:guests`. All engines replay the same recorded calls, alternately.
 """
@@ -18,7 +18,6 @@ from typing import Any, NamedTuple
 import wasmtime
 
 WORK = Path("bin/guests")
-RELEASED = Path("bin/released-sdks")
 ROWS_PER_TURN = 16 * 1024  # see record/main.go
 
 Measurement = tuple[int, int]  # CPU nanoseconds, and a checksum of the results
@@ -43,8 +42,8 @@ CASES = [
 ]
 
 
-def run(*command: str | Path, cwd: Path | None = None) -> Measurement:
-    nanoseconds, checksum = subprocess.check_output(command, cwd=cwd).split()
+def run(*command: str | Path) -> Measurement:
+    nanoseconds, checksum = subprocess.check_output(command).split()
     return int(nanoseconds), int(checksum)
 
 
@@ -101,8 +100,6 @@ def compare(case: Case, rounds: int) -> None:
         "unmetered": partial(run, WORK / "replay", "-unmetered", *arguments),
         "wasmtime": on_wasmtime(case, recording),
     }
-    if (RELEASED / case.module).exists():
-        engines["released"] = partial(run, (RELEASED / WORK / "replay").absolute(), *arguments, cwd=RELEASED)
     if case.name == "go":
         engines["native"] = partial(run, "bin/bench-native", calls, str(case.turns))
     results = [{name: measure() for name, measure in engines.items()} for _ in range(rounds)]
