@@ -339,7 +339,9 @@ impl Stored for String {
     }
 
     fn take(from: &mut Reader<'_>, wire: u32) -> Result<Self> {
-        from.bytes(wire).map(|b| Self::from_utf8_lossy(b).into_owned())
+        // The lossy conversion validates valid text several times as slowly.
+        from.bytes(wire)
+            .map(|b| str::from_utf8(b).map_or_else(|_| Self::from_utf8_lossy(b).into_owned(), str::to_owned))
     }
 }
 
