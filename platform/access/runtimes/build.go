@@ -17,7 +17,7 @@ import (
 const (
 	platform = runtime.GOOS + "/" + runtime.GOARCH
 
-	maxOutputBytes = 4096 // of a failed build, in the error
+	maxOutputBytes = 4096         // of a failed build, in the error
 	progressPrefix = "progress: " // of the lines in which a build script reports a step
 )
 

@@ -24,7 +24,7 @@ func debian(file, day string) []string {
 const pythonVersion = "3.13"
 
 var cpython = download{
-	urls: append(debian("p/python3.13/python3.13_3.13.15.orig.tar.xz", "20261030"), "https://www.python.org/ftp/python/3.13.15/Python-3.13.15.tar.xz"),
+	urls:   append(debian("p/python3.13/python3.13_3.13.15.orig.tar.xz", "20261030"), "https://www.python.org/ftp/python/3.13.15/Python-3.13.15.tar.xz"),
 	sha256: "1e66a7945a48390ee4c2a4268a0e4185884059a13c4aab6d148aa208deea4a76",
 	root:   "Python-3.13.15",
 }
