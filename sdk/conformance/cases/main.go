@@ -17,6 +17,7 @@ import (
 	_ "github.com/weirstream/weir/sdk/conformance/cases/items"
 	_ "github.com/weirstream/weir/sdk/conformance/cases/keys"
 	_ "github.com/weirstream/weir/sdk/conformance/cases/logs"
+	_ "github.com/weirstream/weir/sdk/conformance/cases/mask"
 	_ "github.com/weirstream/weir/sdk/conformance/cases/mean"
 	_ "github.com/weirstream/weir/sdk/conformance/cases/messages"
 	_ "github.com/weirstream/weir/sdk/conformance/cases/nested"
