@@ -108,7 +108,7 @@ tasks:
 
   bench:models:
     desc: Compare the CPU time of local models with LightGBM, numpy and PyFlink (requires Linux, Java 17 and micromamba)
-    deps: [build, python, 'onnx:peers', 'bench:pyflink']
+    deps: [build, python, typescript, 'onnx:peers', 'bench:pyflink']
     cmds:
       - bin/onnx/env/bin/python platform/proof/bench/programs/models.py --pyflink bin/pyflink/bin/python {{.CLI_ARGS}}
 

@@ -678,6 +678,37 @@ HOST(do_predict) {
     return response.n ? bytes_from(response.p, response.n) : JS_ThrowOutOfMemory(js);
 }
 
+/* Implements predictNumbers of Host in host.js. */
+HOST(do_predict_numbers) {
+    UNUSED;
+    enum { FLOATS = 1, INTEGERS = 2 };
+    scalar name;
+    uint32_t count;
+    if (!in_call()) return JS_EXCEPTION;
+    const JSValue *features = engine_elements(argv[1], &count);
+    if (!features || !bytes_of(argv[0], &name)) return JS_UNDEFINED;
+    weir_buf *request = &here->scratch;
+    request->n = 0;
+    weir_put(request, (uint32_t[]){1, count}, 8);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!JS_IsNumber(features[i])) return JS_UNDEFINED;
+        double x = JS_VALUE_GET_TAG(features[i]) == JS_TAG_INT ? JS_VALUE_GET_INT(features[i]) : JS_VALUE_GET_FLOAT64(features[i]);
+        weir_put(request, &x, sizeof x);
+    }
+    weir_put(request, &name.b.n, sizeof name.b.n);
+    weir_put(request, name.b.p, name.b.n);
+    weir_bytes response = request->failed ? weir_lit("") : weirp_predict(weir_buf_bytes(request));
+    if (!response.n) return JS_ThrowOutOfMemory(js);
+    if (*response.p != FLOATS && *response.p != INTEGERS) return bytes_from(response.p, response.n);
+    JSValue values = JS_NewArray(js);
+    for (uint32_t at = 8; !JS_IsException(values) && at < response.n; at += sizeof(double)) {
+        double x;
+        memcpy(&x, response.p + at, sizeof x);
+        if (!engine_push(js, values, JS_NewFloat64(js, x))) return JS_FreeValue(js, values), JS_EXCEPTION;
+    }
+    return values;
+}
+
 /* Starts a step of a workflow. Unlike do_request, this and do_next create no intermediate arrays, which are expensive. */
 HOST(do_issue) {
     if (!JS_IsString(argv[0])) return do_request(ctx, self, argc, argv);
@@ -794,7 +825,7 @@ static const JSCFunctionListEntry host_functions[] = {
     JS_CFUNC_DEF("clear", 1, do_clear), JS_CFUNC_DEF("scan", 1, do_scan), JS_CFUNC_DEF("log", 2, do_log), JS_CFUNC_DEF("metric", 3, do_metric),
     JS_CFUNC_DEF("encode", 1, do_encode), JS_CFUNC_DEF("decode", 1, do_decode), JS_CFUNC_DEF("run", 1, do_run),
     JS_CFUNC_DEF("request", 1, do_request), JS_CFUNC_DEF("issue", 1, do_issue), JS_CFUNC_DEF("next", 0, do_next),
-    JS_CFUNC_DEF("predict", 1, do_predict),
+    JS_CFUNC_DEF("predict", 1, do_predict), JS_CFUNC_DEF("predictNumbers", 2, do_predict_numbers),
     JS_CFUNC_DEF("sourceMap", 2, do_source_map), JS_CFUNC_DEF("sourceLine", 2, do_source_line),
     JS_OBJECT_DEF("native", native_functions, sizeof native_functions / sizeof *native_functions, 0),
     JS_CFUNC_DEF("settledAt", 1, do_settled_at), JS_CFUNC_DEF("dependents", 1, do_dependents)};

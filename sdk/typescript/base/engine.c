@@ -183,6 +183,11 @@ int engine_push(JSContext *ctx, JSValueConst array, JSValue v) {
     return !JS_IsException(v) && add_fast_array_element(ctx, JS_VALUE_GET_OBJ(array), v, JS_PROP_THROW) > 0;
 }
 
+const JSValue *engine_elements(JSValueConst v, uint32_t *count) {
+    JSObject *p = dense_array(v);
+    return p ? (*count = p->u.array.count, p->u.array.u.values) : NULL;
+}
+
 JSValue engine_new_iterator(JSContext *ctx) { return JS_NewObjectProto(ctx, ctx->iterator_proto); }
 
 JSValue engine_new_step(JSContext *ctx, JSValue v, int done) { return js_create_iterator_result(ctx, v, done); }

@@ -10,6 +10,9 @@ JSValue engine_new_ascii(JSContext *ctx, const char *p, uint32_t n);
 /* Appends to a new array that no script can reach, and takes ownership of v, which can be an exception. Returns 0 if it fails. */
 int engine_push(JSContext *ctx, JSValueConst array, JSValue v);
 
+/* Returns the elements of an array without holes, or NULL for any other value. They move when JavaScript runs. */
+const JSValue *engine_elements(JSValueConst v, uint32_t *count);
+
 /* Returns an object that inherits the methods of all iterators. */
 JSValue engine_new_iterator(JSContext *ctx);
 

@@ -22,6 +22,8 @@
  * @property {(promise: Promise<any>) => [Promise<any>, boolean][]} dependents the promises that directly wait for a pending
  * one, each with whether it belongs to an async function that uses `await`
  * @property {(request: Uint8Array) => Uint8Array} predict returns a new array
+ * @property {(model: Uint8Array, row: unknown) => number[] | Uint8Array | undefined} [predictNumbers] is a shortcut for an array of
+ *   numbers, and returns undefined for other rows. It returns the response's numbers, or the response if it has another type
  * @property {(level: number, text: string) => void} log
  * @property {(kind: number, name: string, value: number) => void} metric
  * @property {(name: string) => Uint8Array} asset

@@ -22,7 +22,8 @@ class Model {
 
   /** @param {Features} features */
   predict(features) {
-    return valuesOf(host().predict(this.#request([features])))
+    const result = host().predictNumbers?.(this.#name, features) ?? host().predict(this.#request([features]))
+    return Array.isArray(result) ? result : valuesOf(result)
   }
 
   /** @param {readonly Features[]} rows */

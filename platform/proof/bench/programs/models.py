@@ -28,7 +28,7 @@ SCRIPT = """CREATE TABLE payments (id BIGINT, features ARRAY<DOUBLE>) WITH ('con
 CREATE MODEL m INPUT (features ARRAY<FLOAT>) OUTPUT ({1}) WITH ('provider' = 'onnx', 'model' = '{0}.onnx');
 SELECT id, {2} AS score FROM ML_PREDICT(TABLE payments, MODEL m, DESCRIPTOR(features));"""
 # A function in the sandbox that computes the score of one row at a time with the given expression.
-FUNCTION = """import dataclasses, weir
+PYTHON = """import dataclasses, weir
 Payment = dataclasses.make_dataclass("Payment", [("id", int), ("features", list[float])])
 Scored = dataclasses.make_dataclass("Scored", [("id", int), ("score", float)])
 model = weir.Model("{0}")
@@ -36,8 +36,19 @@ model = weir.Model("{0}")
 def score(p: Payment) -> Scored:
     return Scored(p.id, {1})
 """
+TYPESCRIPT = """import {{ map, model }} from "weir"
+const m = model("{0}")
+export const score = map({{ in: {{ id: "int64", features: ["float64"] }}, out: {{ id: "int64", score: "float64" }} }}, (p) => ({{ id: p.id, score: {1} }}))
+"""
+# The text of each function, with and without a prediction.
+FUNCTIONS = {
+    "predict.py": (PYTHON, "model.predict(p.features)[-1]"),
+    "empty.py": (PYTHON, "p.features[0]"),
+    "predict.ts": (TYPESCRIPT, "m.predict(p.features).at(-1)"),
+    "empty.ts": (TYPESCRIPT, "p.features[0]"),
+}
 PIPELINE = """pipeline: scores
-module: {0}.py
+module: {0}
 sources: {{payments: {{topic: payments, format: json, columns: "id:int64,features:list<float64>"}}}}
 operators: {{score: {{function: score, input: payments}}}}
 sinks: {{scores: {{topic: scores, input: score, format: json}}}}
@@ -50,6 +61,7 @@ def prepare(rows: int) -> None:
     x = rng.normal(size=(rows, FEATURES)).round(3)
     lines = [json.dumps({"id": i, "features": row}, separators=(",", ":")) + "\n" for i, row in enumerate(x.tolist())]
     pathlib.Path("large.jsonl").write_text("".join(lines))
+    pathlib.Path("tiny.jsonl").write_text(lines[0])
     pathlib.Path("small.jsonl").write_text("".join(lines[: rows // 10]))
     y = x[:, 0] * x[:, 1] + np.sin(x[:, 2:9]).sum(axis=1) + rng.normal(size=rows) > 1
     booster = lightgbm.train({"objective": "binary", "verbose": -1, "num_threads": 1}, lightgbm.Dataset(x[:20_000], y[:20_000]), 100)
@@ -70,9 +82,9 @@ def prepare(rows: int) -> None:
         pathlib.Path(f"{case}.sql").write_text(SCRIPT.format(case, *output))
         pathlib.Path("assets").mkdir(exist_ok=True)
         shutil.copy(f"{case}.onnx", "assets")
-        for name, score in {f"{case}_predict": "model.predict(p.features)[-1]", f"{case}_empty": "p.features[0]"}.items():
-            pathlib.Path(f"{name}.py").write_text(FUNCTION.format(f"{case}.onnx#{output[0].split()[0]}", score))
-            pathlib.Path(f"{name}.yaml").write_text(PIPELINE.format(name))
+        for name, (text, score) in FUNCTIONS.items():
+            pathlib.Path(f"{case}_{name}").write_text(text.format(f"{case}.onnx#{output[0].split()[0]}", score))
+            pathlib.Path(f"{case}_{name}.yaml").write_text(PIPELINE.format(f"{case}_{name}"))
 
 
 def scores(name: str) -> list[float]:
@@ -87,13 +99,15 @@ def compare(args: argparse.Namespace, case: str) -> bool:
     def python(executable: str, script: str) -> measure.Command:
         return lambda source, target: [executable, HERE / script, case, source, target]
 
-    commands = {"sql": weir(f"{case}.sql"), "predict": weir(f"{case}_predict.yaml"), "empty": weir(f"{case}_empty.yaml")}
+    commands = {"sql": weir(f"{case}.sql")} | {name: weir(f"{case}_{name}.yaml") for name in FUNCTIONS}
     commands["plain"] = python(sys.executable, "plainmodels.py")
     if args.pyflink:
         commands["pyflink"] = python(args.pyflink, "flinkpeer.py")
+    for name in FUNCTIONS:  # fills the compilation cache
+        measure.cpu_seconds(commands[name](pathlib.Path("tiny.jsonl"), measure.output_of(name)))
     measure.compare(case, commands, pathlib.Path("small.jsonl").absolute(), pathlib.Path("large.jsonl").absolute(), args.rounds)
     # The export rounds the thresholds of the trees to float32, which can move a value that is almost equal to one.
-    return all(np.isclose(scores(name), scores("plain"), atol=1e-5).mean() > 0.99 for name in commands if name != "empty")
+    return all(np.isclose(scores(name), scores("plain"), atol=1e-5).mean() > 0.99 for name in commands if not name.startswith("empty"))
 
 
 def main() -> None:

@@ -9,6 +9,9 @@ export const predict = map(
   ({ amount, country }) => ({
     label: label.predict([amount, country])[0] ?? "",
     score: scores.predict([amount, country])[1] ?? 0,
-    sum: linear.predictBatch([[amount, 1], ...Array(999).fill(Float64Array.of(0, 1))]).reduce((sum, [x = 0]) => sum + x, 0),
+    sum: [linear.predict([amount, 1]), ...linear.predictBatch([[0, 1], ...Array(998).fill(Float64Array.of(0, 1))])].reduce(
+      (sum, [x = 0]) => sum + x,
+      0,
+    ),
   }),
 )
