@@ -324,29 +324,33 @@ static bool in_call(void) {
     return now != NULL;
 }
 
-static PyObject *none_or_trouble(bool done) { return done ? Py_NewRef(Py_None) : NULL; }
+/* `at` is a datetime or None. */
+static PyObject *emit(uint32_t output, PyObject *row, PyObject *at, uint32_t kind) {
+    int64_t time;
+    if (!in_call() || (at != Py_None && !time_of(at, &time))) return NULL;
+    if (row_put(now, output, &here->outputs[output], row, at == Py_None ? NULL : &time, kind)) Py_RETURN_NONE;
+    spoil();
+    return NULL;
+}
 
 static PyObject *do_emit(PyObject *self, PyObject *args) {
     int output, kind;
     PyObject *row, *at;
+    return PyArg_ParseTuple(args, "iOOi", &output, &row, &at, &kind) ? emit((uint32_t)output, row, at, (uint32_t)kind) : NULL;
+}
+
+static PyObject *timer_change(uint32_t timer, PyObject *at, bool set) {
     int64_t time;
-    (void)self;
-    if (!in_call() || !PyArg_ParseTuple(args, "iOOi", &output, &row, &at, &kind)) return NULL;
-    if (at != Py_None && !time_of(at, &time)) return NULL;
-    if (row_put(now, (uint32_t)output, &here->outputs[output], row, at == Py_None ? NULL : &time, (uint32_t)kind)) return Py_NewRef(Py_None);
-    spoil();
-    return NULL;
+    if (!in_call() || !time_of(at, &time)) return NULL;
+    if (set) weir_timer_set(now, timer, time);
+    else weir_timer_delete(now, timer, time);
+    Py_RETURN_NONE;
 }
 
 static PyObject *do_timer(PyObject *self, PyObject *args) {
     int timer, set;
     PyObject *at;
-    int64_t time;
-    (void)self;
-    if (!in_call() || !PyArg_ParseTuple(args, "iOp", &timer, &at, &set) || !time_of(at, &time)) return NULL;
-    if (set) weir_timer_set(now, (uint32_t)timer, time);
-    else weir_timer_delete(now, (uint32_t)timer, time);
-    return Py_NewRef(Py_None);
+    return PyArg_ParseTuple(args, "iOp", &timer, &at, &set) ? timer_change((uint32_t)timer, at, set) : NULL;
 }
 
 /* (what, index) for times and the like. */
@@ -390,38 +394,49 @@ static bool hosted_put(const shape *s, PyObject *v, weir_buf *to) {
     return state_put(s, v, to);
 }
 
+/* Returns None if the map has no such entry. */
+static PyObject *map_get(uint32_t index, PyObject *key) {
+    weir_mapkey k;
+    weir_bytes value;
+    if (!in_call() || !mapkey_of(&here->states[index].key, key, &k)) return NULL;
+    weir_mark mark = weir_keep_mark(now); /* a workflow can read any number of values in one call */
+    PyObject *v = weir_map_get(now, index, &k, &value) ? hosted_value(&here->states[index].of, value) : Py_None;
+    weir_keep_rewind(now, mark);
+    return v;
+}
+
 static PyObject *do_map_get(PyObject *self, PyObject *args) {
     int index;
     PyObject *key;
+    return PyArg_ParseTuple(args, "iO", &index, &key) ? map_get((uint32_t)index, key) : NULL;
+}
+
+/* None deletes the entry. */
+static PyObject *map_put(uint32_t index, PyObject *key, PyObject *v) {
     weir_mapkey k;
-    weir_bytes value;
-    (void)self;
-    if (!in_call() || !PyArg_ParseTuple(args, "iO", &index, &key) || !mapkey_of(&here->states[index].key, key, &k)) return NULL;
-    weir_mark mark = weir_keep_mark(now); /* a workflow can read any number of values in one call */
-    PyObject *v = weir_map_get(now, (uint32_t)index, &k, &value) ? hosted_value(&here->states[index].of, value) : Py_NewRef(Py_None);
-    weir_keep_rewind(now, mark);
-    return v;
+    if (!in_call() || !mapkey_of(&here->states[index].key, key, &k)) return NULL;
+    if (v == Py_None) weir_map_delete(now, index, &k);
+    else if (hosted_put(&here->states[index].of, v, &here->scratch)) weir_map_put(now, index, &k, weir_buf_bytes(&here->scratch));
+    else return NULL;
+    Py_RETURN_NONE;
 }
 
 static PyObject *do_map_put(PyObject *self, PyObject *args) {
     int index;
     PyObject *key, *v;
-    weir_mapkey k;
-    (void)self;
-    if (!in_call() || !PyArg_ParseTuple(args, "iOO", &index, &key, &v) || !mapkey_of(&here->states[index].key, key, &k)) return NULL;
-    if (v == Py_None) return weir_map_delete(now, (uint32_t)index, &k), Py_NewRef(Py_None);
-    if (!hosted_put(&here->states[index].of, v, &here->scratch)) return NULL;
-    weir_map_put(now, (uint32_t)index, &k, weir_buf_bytes(&here->scratch));
-    return Py_NewRef(Py_None);
+    return PyArg_ParseTuple(args, "iOO", &index, &key, &v) ? map_put((uint32_t)index, key, v) : NULL;
+}
+
+static PyObject *list_append(uint32_t index, PyObject *v) {
+    if (!in_call() || !hosted_put(&here->states[index].of, v, &here->scratch)) return NULL;
+    weir_list_append(now, index, weir_buf_bytes(&here->scratch));
+    Py_RETURN_NONE;
 }
 
 static PyObject *do_append(PyObject *self, PyObject *args) {
     int index;
     PyObject *v;
-    (void)self;
-    if (!in_call() || !PyArg_ParseTuple(args, "iO", &index, &v) || !hosted_put(&here->states[index].of, v, &here->scratch)) return NULL;
-    weir_list_append(now, (uint32_t)index, weir_buf_bytes(&here->scratch));
-    return Py_NewRef(Py_None);
+    return PyArg_ParseTuple(args, "iO", &index, &v) ? list_append((uint32_t)index, v) : NULL;
 }
 
 static PyObject *do_clear(PyObject *self, PyObject *index) {
@@ -522,6 +537,8 @@ static PyMethodDef methods[] = {
     {"metric", do_metric, METH_VARARGS, NULL}, {"request", do_request, METH_O, NULL}, {"predict", do_predict, METH_O, NULL}, {0}};
 static struct PyModuleDef module = {PyModuleDef_HEAD_INIT, .m_name = "_weir", .m_size = -1, .m_methods = methods};
 static PyObject *module_init(void) { return PyType_Ready(&scan_type) ? NULL : PyModule_Create(&module); }
+
+#include "shortcuts.h"
 
 /* ---- Loading a script ---- */
 
@@ -672,7 +689,7 @@ static const char *begin(void) {
     }
     PyObject *schema = PyImport_ImportModule("weir._schema"), *own = PyDateTimeAPI ? PyImport_ImportModule("weir._sandbox") : NULL;
     PyObject *entropy = own ? PyImport_ImportModule("weir._entropy") : NULL;
-    if (!schema || !entropy) return take_trouble(NULL).p;
+    if (!schema || !entropy || !shortcuts_install()) return take_trouble(NULL).p;
     loading = PyObject_GetAttrString(entropy, "loading");
     call_seed = PyObject_GetAttrString(entropy, "call_seed");
     unseeded = PyObject_GetAttrString(entropy, "unseeded");

@@ -88,7 +88,17 @@ urllib.parse ipaddress difflib pprint graphlib _py_abc array queue threading _th
 glob tempfile ntpath platform __future__ cmath quopri stringprep gettext optparse signal concurrent concurrent.futures
 gzip _compression tarfile shutil pkgutil configparser argparse getopt plistlib mimetypes _markupbase http http.cookies
 urllib.error urllib.response sre_compile sre_constants sre_parse concurrent.futures._base _colorize _opcode_metadata _pylong"""
-# Replacements for code that would require files or large modules.
+# Skips two regular expressions and two calls if a document has no white space around it.
+JSON_SHORTCUT = """\
+        if s[:1] > " " and s[-1] > " ":
+            try:
+                value, end = _default_decoder.scan_once(s, 0)
+                if end == len(s):
+                    return value
+            except StopIteration:
+                pass
+"""
+# Replacements for code that would require files or large modules, or is slow.
 CHANGES = {
     "dataclasses": [
         ("import inspect\n", ""),
@@ -97,6 +107,7 @@ CHANGES = {
         ("member = inspect.unwrap(member)", "while hasattr(member, '__wrapped__'): member = member.__wrapped__"),
     ],
     "email.utils": [("    import socket\n", ""), ("socket.getfqdn()", '__import__("socket").getfqdn()')],
+    "json": [("        return _default_decoder.decode(s)\n", JSON_SHORTCUT + "        return _default_decoder.decode(s)\n")],
     "logging": [("_startTime = time.time_ns()", "_startTime = 0")],  # a memory image expires if an import reads the clock
     "random": [
         ("        super().seed(a)\n", "        super().seed(a)\n        __import__('weir._entropy')._entropy.track(self, a)\n"),
@@ -119,7 +130,35 @@ RANDOM_CHANGES = [
     ("    if (self->index >= N) {", SEED_IF_PENDING + "    if (self->index >= N) {"),
     ("    state = PyTuple_New(N+1);", SEED_IF_PENDING + "    state = PyTuple_New(N+1);"),
 ]
+# See charsets.h. The sandbox has no signals to check for.
+SRE_CHANGES = [
+    (
+        "while (ptr < end && SRE(charset)(state, pattern + 2, *ptr))",
+        "for (unsigned char *table = charset_table(pattern + 2); ptr < end && CHARSET_CONTAINS(table, pattern + 2, *ptr);)",
+    ),
+    (
+        "while (ptr < end && !SRE(charset)(state, charset, *ptr))",
+        "for (unsigned char *table = charset_table(charset); ptr < end && !CHARSET_CONTAINS(table, charset, *ptr);)",
+    ),
+    ("while (status == 0 && ptr < end) {\n", "while (status == 0 && (ptr = AFTER_FAILED_RUN(pattern, ptr, end)) < end) {\n"),
+    ("(0 == (++sigcount & 0xfff))", "0"),
+]
+# A call costs more in wazero than the allocator's usual case, so that case makes no further call. Allocators cannot be replaced.
+ALLOCATOR_CHANGES = [
+    ("return interp->obmalloc;", "return &obmalloc_state_main;"),
+    ("void *\n_PyObject_Malloc(", "__attribute__((always_inline)) void *\n_PyObject_Malloc("),
+    ("void\n_PyObject_Free(", "__attribute__((always_inline)) void\n_PyObject_Free("),
+    *((f"{domain}.malloc({domain}.ctx,", "_PyObject_Malloc(NULL,") for domain in ("_PyMem", "_PyObject")),
+    *((f"{domain}.free({domain}.ctx,", "_PyObject_Free(NULL,") for domain in ("_PyMem", "_PyObject")),
+    *((f"\n{name}(", f" __attribute__((noinline))\n{name}(") for name in ("allocate_from_new_pool", "insert_to_freepool")),
+]
 C_CHANGES = {
+    "Objects/obmalloc.c": ALLOCATOR_CHANGES,
+    "Modules/_sre/sre_lib.h": SRE_CHANGES,
+    "Modules/_sre/sre.c": [
+        ('#include "sre.h"', '#include "sre.h"\n#include "charsets.h"\n'),
+        ("    (void)pattern_clear(self);\n", "    (void)pattern_clear(self);\n    charsets_forget();\n"),
+    ],
     "Modules/_randommodule.c": RANDOM_CHANGES,
     # wazero gives the evaluation loop a frame of 11 KiB. RecursionError must be raised before the host's limit of 4 MiB is reached.
     "Python/ceval.c": [("#define PY_EVAL_C_STACK_UNITS 2", "#define PY_EVAL_C_STACK_UNITS 10")],
@@ -260,21 +299,23 @@ def main() -> None:
     cc = [str(o.zig), "cc", "-target", "wasm32-wasi", *FLAGS]
     cc += [f"-I{path}" for path in (made, HERE, *(source / folder for folder in folders.split()), zlib)]
     cc += [f"-ffile-prefix-map={path}=." for path in (made, HERE.parents[1], source, zlib)]
-    settings = (HERE / "pyconfig.h").read_text()
+    for file, changes in C_CHANGES.items():
+        (made / Path(file).name).write_text(patched(source / file, changes))
 
     def build(root: Path, file: str) -> Path:
-        path, changes = root / file, C_CHANGES.get(file)
+        path = made / Path(file).name if file in C_CHANGES else root / file
+        headers = [HERE / "pyconfig.h", *((HERE / "charsets.h", made / "sre_lib.h") if path.stem == "sre" else ())]
         command = [*cc, "-Os" if file.startswith(tuple(COLD.split())) else "-O2", *PER_FILE.get(file, [])]
         if file.startswith("Modules/_decimal/"):
             command += ["-DCONFIG_32=1", "-DANSI=1"]
-        inputs = repr((command, settings, str(path), changes)).replace(str(made.parent), "")  # the paths contain the packages' checksums
+        if file in C_CHANGES:
+            command += [f"-I{(root / file).parent}"]
+        texts = [text.read_bytes() for text in (path, *headers)]
+        inputs = repr((command, texts)).replace(str(made.parent), "")  # the rest of the paths contains the packages' checksums
         digest = hashlib.sha256(inputs.encode()).hexdigest()
         out = made / f"{path.stem}-{digest[:16]}.o"
         if out.exists():
             return out
-        if changes:
-            (made / path.name).write_text(patched(path, changes))
-            command, path = [*command, f"-I{path.parent}"], made / path.name
         draft = out.with_suffix(".draft")
         subprocess.run([*command, "-c", path, "-o", draft], check=True)
         return draft.rename(out)

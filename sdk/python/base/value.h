@@ -303,7 +303,8 @@ static bool scalar_of(const shape *s, PyObject *v, scalar *to) {
     case WEIR_DECIMAL: return decimal_of(v, s, &to->d);
     case WEIR_UTF8:
         if (!PyUnicode_Check(v)) return PyErr_Format(PyExc_TypeError, "expected str, got %s", Py_TYPE(v)->tp_name), false;
-        to->b.p = PyUnicode_AsUTF8AndSize(v, &n);
+        if (PyUnicode_IS_COMPACT_ASCII(v)) to->b.p = (const char *)((PyASCIIObject *)v + 1), n = PyUnicode_GET_LENGTH(v);
+        else to->b.p = PyUnicode_AsUTF8AndSize(v, &n);
         to->b.n = (uint32_t)n;
         return to->b.p != NULL;
     case WEIR_BINARY:
@@ -591,6 +592,15 @@ static bool round_trips(const shape *s, PyObject *v, Py_ssize_t owners) {
 }
 
 static bool element_put(const shape *s, PyObject *v, weir_buf *to) {
+    if (s->kind == WEIR_UTF8 && PyUnicode_CheckExact(v) && PyUnicode_IS_COMPACT_ASCII(v) && PyUnicode_GET_LENGTH(v) < 0x80) {
+        uint32_t n = (uint32_t)PyUnicode_GET_LENGTH(v);
+        if (!weirp_reserve(to, (uint64_t)to->n + 2 + n)) return PyErr_NoMemory(), false;
+        unsigned char *p = to->p + to->n;
+        to->n += 2 + n;
+        p[0] = 1, p[1] = (unsigned char)n;
+        memcpy(p + 2, (PyASCIIObject *)v + 1, n);
+        return true;
+    }
     unsigned char present = v != Py_None;
     if (present && !round_trips(s, v, 1)) changed_by_encoding = true;
     weir_put(to, &present, 1);
@@ -640,12 +650,16 @@ static bool nested_put(const shape *s, PyObject *v, weir_buf *to) {
 
 static bool state_put(const shape *s, PyObject *v, weir_buf *to) {
     if (s->kind >= WEIR_LIST) {
-        weir_buf inner = {NULL, 0, 0, false};
-        bool put = nested_put(s, v, &inner);
-        weir_put_uvarint(to, inner.n);
-        weir_put(to, inner.p, inner.n);
-        weir_buf_free(&inner);
-        return put;
+        uint32_t at = to->n;
+        weir_put_uvarint(to, 0); /* the length, which usually fits in this byte */
+        if (!nested_put(s, v, to)) return false;
+        uint32_t n = to->n - at - 1, width = (uint32_t)(38 - __builtin_clz(n | 1)) / 7;
+        if (to->failed || !weirp_reserve(to, (uint64_t)to->n + 10)) return to->failed = false, PyErr_NoMemory(), false;
+        if (width > 1) memmove(to->p + at + width, to->p + at + 1, n);
+        to->n = at;
+        weir_put_uvarint(to, n);
+        to->n += n;
+        return true;
     }
     scalar x;
     if (!scalar_of(s, v, &x)) return false;
@@ -713,6 +727,11 @@ static PyObject *struct_get(const shape *s, weir_bytes row) {
 }
 
 static PyObject *element_get(const shape *s, weir_bytes *at) {
+    const unsigned char *p = (const unsigned char *)at->p;
+    if (s->kind == WEIR_UTF8 && at->n >= 2 && p[0] && p[1] < 0x80 && p[1] <= at->n - 2) {
+        at->p += 2 + p[1], at->n -= 2 + p[1];
+        return string_from(p + 2, p[1]);
+    }
     if (!at->n) return unreadable();
     at->n--;
     return *at->p++ ? state_get(s, weirp_wire(s->kind), at) : Py_NewRef(Py_None);
@@ -722,10 +741,19 @@ static PyObject *nested_get(const shape *s, weir_bytes inner) {
     uint64_t n;
     if (s->kind == WEIR_STRUCT) return struct_get(s, inner);
     if (!weir_take_uvarint(&inner, &n) || n > inner.n) return unreadable();
-    PyObject *v = s->kind == WEIR_LIST ? PyList_New(0) : PyDict_New();
+    if (s->kind == WEIR_LIST) {
+        PyObject *list = PyList_New((Py_ssize_t)n);
+        for (uint32_t i = 0; list && i < n; i++) {
+            PyObject *item = element_get(s->kids, &inner);
+            if (item) PyList_SET_ITEM(list, i, item);
+            else Py_CLEAR(list);
+        }
+        return list;
+    }
+    PyObject *v = PyDict_New();
     for (; v && n; n--) {
-        PyObject *a = element_get(&s->kids[0], &inner), *b = a && s->kind == WEIR_MAP ? element_get(&s->kids[1], &inner) : NULL;
-        int failed = !a || (s->kind == WEIR_MAP ? !b || PyDict_SetItem(v, a, b) : PyList_Append(v, a));
+        PyObject *a = element_get(&s->kids[0], &inner), *b = a ? element_get(&s->kids[1], &inner) : NULL;
+        int failed = !b || PyDict_SetItem(v, a, b);
         Py_XDECREF(a);
         Py_XDECREF(b);
         if (failed) Py_CLEAR(v);
@@ -750,7 +778,7 @@ static PyObject *state_get(const shape *s, uint32_t wire, weir_bytes *at) {
         case WEIR_INT8:
         case WEIR_INT16:
         case WEIR_INT32:
-        case WEIR_INT64: return PyLong_FromLongLong(i);
+        case WEIR_INT64: return integer_from(i);
         default: return unreadable();
         }
     case WEIR_WIRE_FIXED32:
@@ -764,7 +792,7 @@ static PyObject *state_get(const shape *s, uint32_t wire, weir_bytes *at) {
         return decimal_from(n, (uint8_t)scale);
     case WEIR_WIRE_BYTES:
         if (!weir_take_bytes(at, &b)) break;
-        if (s->kind == WEIR_UTF8) return PyUnicode_FromStringAndSize(b.p, b.n);
+        if (s->kind == WEIR_UTF8) return string_from((const unsigned char *)b.p, b.n);
         if (s->kind == WEIR_BINARY) return PyBytes_FromStringAndSize(b.p, b.n);
         if (s->kind >= WEIR_LIST) return nested_get(s, b);
         break;

@@ -28,6 +28,12 @@ def can_vary(cls: Any) -> bool:
     return hasattr(cls, "__post_init__")
 
 
+@cache
+def field_names(cls: Any) -> tuple[str, ...]:
+    """Returns the names of the fields of a dataclass."""
+    return tuple(f.name for f in dataclasses.fields(cls))
+
+
 def note_cleared(state: Any) -> None:
     """Records that weir.clear has reset an instance."""
     if can_vary(state.__class__):

@@ -62,8 +62,8 @@ def config[C: type](cls: C) -> C:
 def clear(value: Any) -> None:
     """Clears a key's state and resets all fields to their defaults."""
     fresh = type(value)()
-    for f in dataclasses.fields(value):
-        setattr(value, f.name, getattr(fresh, f.name))
+    for name in _defaults.field_names(value.__class__):
+        setattr(value, name, getattr(fresh, name))
     _defaults.note_cleared(value)
 
 

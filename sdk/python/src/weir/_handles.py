@@ -1,4 +1,4 @@
-"""The types of handler parameters other than the row and the state."""
+"""The types of handler parameters other than the row and the state. In the sandbox, base/shortcuts.h replaces some methods."""
 
 from __future__ import annotations
 

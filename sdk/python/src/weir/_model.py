@@ -44,7 +44,9 @@ class Model:
             request = struct.pack(f"<II{len(features)}d", rows, len(features), *features) + self._name
         except struct.error:
             request = self._mixed_request(rows, features)
-        response = _host.current.predict(request)
+        return self._values(_host.current.predict(request))
+
+    def _values(self, response: bytes) -> list[Any]:
         kind, body = response[0], memoryview(response)[8:]
         if kind == _ERROR:
             raise ValueError(str(body, "utf-8", "replace"))

@@ -52,6 +52,7 @@ class Seen:
     seal: bytes = b""
     stops: list[Stop] = dataclasses.field(default_factory=list)
     tags: dict[str, int] = dataclasses.field(default_factory=dict)
+    names: list[str] = dataclasses.field(default_factory=list)
 
 
 @weir.keyed(key="id")
@@ -69,8 +70,9 @@ def again(trip: Trip, seen: Seen, days: weir.Map[date, float], names: weir.List[
     days[trip.day] = (days.get(trip.day) or 0) + trip.share
     for stop in trip.stops:
         names.append(stop)
+        seen.names.append(stop.name[: 126 + trip.id % 4])  # around the longest length that has one byte
     if trip.done:
-        known.emit(Known(trip.id, list(days), [s.name for s in names], sum(share for _, share in days.items())))
+        known.emit(Known(trip.id, list(days), [s.name for s in names] + seen.names, sum(share for _, share in days.items())))
     return Trip(
         trip.id, seen.done, trip.wheels, seen.rank, trip.share, seen.rough,
         seen.total, seen.first, seen.last, seen.seal, seen.stops, seen.tags or None,
