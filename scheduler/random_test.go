@@ -534,7 +534,7 @@ func randomHistory(t *testing.T, seed uint64) []string {
 		case p.Desired == catalog.DesiredStopped && p.Job.State != catalog.JobStopped && p.Job.State != catalog.JobFinished:
 			w.fail("seed %d: %s is wanted stopped and is %s", seed, uid, p.Job.State)
 		case p.Desired == catalog.DesiredRunning && w.bounded[uid]:
-			if p.Job.State != catalog.JobFinished || p.Job.Unpublished() {
+			if p.Job.State != catalog.JobFinished || p.Job.Unpublished() || p.Job.Revision != p.Current.Number {
 				w.fail("seed %d: %s has come to its end and is %s", seed, uid, p.Job.State)
 			}
 		case p.Desired == catalog.DesiredRunning && p.Job.State != catalog.JobRunning:

@@ -149,6 +149,10 @@ func (c *SetJobState) apply(tx *txn) error {
 		job.Error = nil
 	}
 	job.leaveLog(tx)
+	outdated := job.Revision != p.Current.Number || p.AwaitsResync() // the change arrived while the job was draining
+	if c.To == JobFinished && outdated && p.Desired == DesiredRunning && tx.Settings.restartsWhenOutdated() {
+		job.again(c.At)
+	}
 	tx.result.UID = p.UID
 	return tx.putState(next)
 }

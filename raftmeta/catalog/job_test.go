@@ -112,3 +112,23 @@ func TestANewPipelineMaySleepUntilTheFirstRecord(t *testing.T) {
 		}
 	}
 }
+
+func TestAJobThatIsChangedWhileItDrainsRunsAgain(t *testing.T) {
+	for _, c := range []struct {
+		revision uint64
+		desired  Desired
+		want     JobState
+	}{{1, DesiredRunning, JobFinished}, {2, DesiredRunning, JobRestarting}, {2, DesiredStopped, JobFinished}} {
+		s := inState(JobDraining)
+		s.Settings.Level = 48
+		p, _ := s.Pipeline("p1")
+		p.Current.Number, p.Desired = c.revision, c.desired
+		s, _, err := s.Apply(&SetJobState{At: 1, UID: "p1", Attempt: 3, To: JobFinished})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p, _ = s.Pipeline("p1"); p.Job.State != c.want {
+			t.Errorf("%+v: the job is %s", c, p.Job.State)
+		}
+	}
+}

@@ -24,6 +24,9 @@ func (s Settings) keepsCheckpointRevision() bool { return s.Level >= 21 }
 // restartsAtCutover reports whether a backfill that has finished runs again with its final graph.
 func (s Settings) restartsAtCutover() bool { return s.Level >= 22 }
 
+// restartsWhenOutdated reports whether a job that finishes runs again if it has been changed in the meantime.
+func (s Settings) restartsWhenOutdated() bool { return s.Level >= 48 }
+
 // leavesCheckpointLog reports whether a job without tasks switches to the bucket's copy of its last checkpoint.
 func (s Settings) leavesCheckpointLog() bool { return s.Level >= 32 }
 
