@@ -64,7 +64,9 @@ func (l *logical) calls(n *node, in native.Input) {
 			Module: m.Digest, Function: f.Name, Endpoints: l.scalarEndpoints(n, call, f), SeparateCalls: call.SeparateCalls,
 			CallTimeoutMs: call.Limits.CallTimeout.Milliseconds(), MemoryPages: uint32(call.Limits.MemoryMiB) * pagesPerMiB,
 		}
-		n.modules = append(n.modules, m.Digest)
+		if n.modules = append(n.modules, m.Digest); m.Manifest.Process != nil {
+			n.external = append(n.external, call.Name)
+		}
 		for _, e := range expressionsOf(&c) {
 			e.Calls(func(at *expr.Node) {
 				if at.Name == call.Name && len(l.problems) == before {

@@ -48,6 +48,7 @@ type node struct {
 	endpoints   map[string]endpoint.Config
 	awaiting    []awaitingScalar
 	modules     []string // digests of those whose functions its expressions call
+	external    []string // the calls in its expressions that run in a process
 	adapts      *node    // the stateful operator whose output this projection adapts
 	replaced    bool     // others stand in for it
 	keeps       bool     // it handles the broadcast inputs of function, for one that reads what they write

@@ -32,10 +32,17 @@ func (n *node) fickle() (computes, chooses bool) {
 		return false, false
 	}
 	for _, column := range c.Columns {
-		computes = computes || !column.Value.Pure()
+		computes = computes || n.varies(column.Value)
 	}
-	chooses = c.Where != nil && !c.Where.Pure()
+	chooses = c.Where != nil && n.varies(c.Where)
 	return computes || chooses, chooses
+}
+
+// varies reports whether an expression can return another value for a retraction. The code of a process can change at any time.
+func (n *node) varies(e *expr.Node) bool {
+	external := false
+	e.Calls(func(call *expr.Node) { external = external || slices.Contains(n.external, call.Name) })
+	return external || !e.Pure()
 }
 
 // asked returns the input of a sink. It changes only the output of a fickle operator.
@@ -155,6 +162,11 @@ func (l *logical) remember(n *node) *node {
 		after.Where, all.Where = expr.Column(more(c.Where), c.Where.Type), nil
 	}
 	key, known := l.apart(n.inputs[0], &all, more)
+	if (!known || len(key) == 0) && len(n.external) > 0 {
+		l.problem(n.pos, "declare the function as NOT DETERMINISTIC, which keeps the key of the input, or call it before the join",
+			"a function in a process cannot be applied to an updating input without a unique key, because its code can change before a row is retracted")
+		return n
+	}
 	if !known || len(key) == 0 {
 		l.problem(n.pos, "call the function before the aggregation or join, or add a GROUP BY on columns that uniquely identify each row",
 			"a non-deterministic function, such as CURRENT_TIMESTAMP, cannot be applied to an updating input without a unique key")

@@ -14,6 +14,7 @@ func (r *reader) optimizer() *rules.Optimizer {
 	o := &rules.Optimizer{Batch: r.options.once, Zone: r.zone(), ByClock: r.ByClock, Meter: r.meter}
 	o.AfterRule = r.options.observer.AfterRule
 	o.Awaits = func(n *expr.Node) bool { return awaitingCall(r.functions, n) != nil }
+	o.CallsProcess = r.callsProcess
 	// Only local runs look at files. A server must authorize file access, and the job graph of a pipeline must not
 	// depend on when it was applied.
 	if r.options.asks && r.topics == nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/inline"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/expr"
 )
 
 const processPrefix = "process."
@@ -29,4 +30,15 @@ func ProcessOf(s *syntax.CreateFunction) (p *manifest.Process, _ *syntax.Error) 
 		}
 	}
 	return p, nil
+}
+
+// callsProcess reports whether an expression calls a module for which a statement names a process.
+func (r *reader) callsProcess(n *expr.Node) (found bool) {
+	n.Calls(func(call *expr.Node) {
+		called := calledFunction(r.functions, call)
+		for _, f := range r.functions {
+			found = found || called != nil && f.Process != nil && f.Module == called.Module
+		}
+	})
+	return found
 }

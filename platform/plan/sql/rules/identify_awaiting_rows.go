@@ -33,10 +33,15 @@ func (o *Optimizer) awaits(r *query.Relation) bool {
 	return o.Awaits != nil && slices.ContainsFunc(r.Expressions(), o.Awaits)
 }
 
+// varies reports whether an expression can return another value for a retraction.
+func (o *Optimizer) varies(n *expr.Node) bool {
+	return !n.Pure() || o.CallsProcess != nil && o.CallsProcess(n)
+}
+
 // remembers reports whether a calculation is non-deterministic, and only calculations separate it from an operator that
 // emits the changes of each key in order.
 func (o *Optimizer) remembers(r *query.Relation, op *query.Calc) bool {
-	if !slices.ContainsFunc(r.Expressions(), func(n *expr.Node) bool { return !n.Pure() }) {
+	if !slices.ContainsFunc(r.Expressions(), o.varies) {
 		return false
 	}
 	for in := op.In; ; in = in.Op.Inputs()[0] {

@@ -11,13 +11,14 @@ import (
 
 // pruneColumns removes the columns that do not contribute to the visible columns of the result.
 func pruneColumns(o *Optimizer, r *query.Relation) *query.Relation {
-	return pruner{o.Meter, map[*query.Relation][]pruned{}}.prune(r, wanted{}.add(query.IDs(r.Visible())...))
+	return pruner{o.Meter, o.varies, map[*query.Relation][]pruned{}}.prune(r, wanted{}.add(query.IDs(r.Visible())...))
 }
 
 // pruner records its results, which keeps a shared relation shared if all readers require the same columns.
 type pruner struct {
-	meter *budget.Meter
-	done  map[*query.Relation][]pruned
+	meter  *budget.Meter
+	varies func(*expr.Node) bool
+	done   map[*query.Relation][]pruned
 }
 
 type pruned struct {
@@ -85,7 +86,7 @@ func (p pruner) pruneOperation(r *query.Relation, w wanted) *query.Relation {
 		if len(out.Columns) == 0 {
 			out.Columns, c.Values = r.Columns[:1], op.Values[:1]
 		}
-		if c.Where != nil && !c.Where.Pure() || slices.ContainsFunc(c.Values, func(v *expr.Node) bool { return !v.Pure() }) {
+		if c.Where != nil && p.varies(c.Where) || slices.ContainsFunc(c.Values, p.varies) {
 			c.RowKey = op.RowKey
 		}
 		c.In = p.prune(op.In, wanted{}.read(c.Values...).read(c.Where).add(c.RowKey...))

@@ -83,6 +83,8 @@ type Optimizer struct {
 	ByClock func(*query.Table) *query.Table
 	// Awaits reports whether an expression, which can be nil, calls a function that awaits an endpoint.
 	Awaits func(*expr.Node) bool
+	// CallsProcess reports whether an expression, which can be nil, calls a function in a process, whose code can change.
+	CallsProcess func(*expr.Node) bool
 	// Meter, if set, counts the work of the rules.
 	Meter *budget.Meter
 	// AfterRule, if set, receives the argument and the result of each rule. Tests validate plans with it.
