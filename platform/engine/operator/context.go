@@ -18,7 +18,7 @@ import (
 
 // Identity identifies an operator and the task that runs it.
 type Identity struct {
-	Pipeline    string // the display name
+	Pipeline    string // NAMESPACE/NAME on a server
 	PipelineUID string
 	Born        int64  // the creation time of the pipeline, in microseconds
 	Operator    string // the stable ID

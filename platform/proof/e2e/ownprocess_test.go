@@ -223,3 +223,25 @@ func TestASuspendedHandlerFollowsItsProcessToAnotherAddress(t *testing.T) {
 	close(moved)
 	p.until(`"id":42`, "topic", "read", "results", "--from", "start", "--until-end")
 }
+
+func TestAScalarFunctionInAProcessServesQueriesAndSurvivesAChangeOfItsCode(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("python3"); err != nil && os.Getenv("CI") == "" {
+		t.Skip("python3 is missing")
+	}
+	p := newOwnProcess(t, "scale.py")
+	p.restart(processToken)
+	script := filepath.Join(filepath.Dir(p.script), "totals.sql")
+	p.must(os.WriteFile(script, fmt.Appendf(nil, `CREATE FUNCTION scale AS 'scale.py#scale' WITH ('process.url' = 'http://%s', 'process.token' = '${secret:token}');
+CREATE TABLE clicks (id INT PRIMARY KEY NOT ENFORCED, n BIGINT) WITH ('connector' = 'topic', 'topic' = 'clicks', 'format' = 'json');
+CREATE MATERIALIZED VIEW total AS SELECT SUM(scale(n)) AS n FROM clicks;`, p.address), 0o600))
+	p.weir("", "pipeline", "apply", script)
+	p.weir(`{"id":1,"n":1000}`, "topic", "publish", "clicks")
+	p.until(`"n":2000}`, "sql", "-o", "json", "-e", "SELECT n FROM total")
+
+	p.must(os.WriteFile(p.script, []byte(strings.Replace(string(p.source), "* 2", "* 3", 1)), 0o600))
+	p.restart(processToken)
+	p.weir(`{"id":1,"n":100}`, "topic", "publish", "clicks")
+	p.until(`"n":300}`, "sql", "-o", "json", "-e", "SELECT n FROM total")
+	p.until(`"n":900}`, "sql", "-o", "json", "-e", "CREATE FUNCTION scale AS 'scale#scale'; SELECT scale(n) AS n FROM total")
+}

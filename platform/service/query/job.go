@@ -103,7 +103,7 @@ func (s *Service) execute(ctx context.Context, job *Job, sources source.Deps, se
 			return s.options.NewOperator(kind)
 		},
 	})
-	if err := w.Start(worker.Start{Pipeline: job.UID, UID: job.UID, Attempt: 1, Graph: job.Graph, Ephemeral: true, Bounded: job.Bounded}); err != nil {
+	if err := w.Start(worker.Start{Pipeline: catalog.Key(job.Namespace, job.UID), UID: job.UID, Attempt: 1, Graph: job.Graph, Ephemeral: true, Bounded: job.Bounded}); err != nil {
 		return err
 	}
 	// The job stops and frees its memory even while send waits for a client that does not read.
