@@ -79,6 +79,9 @@ func (s *Store) Push(ctx context.Context, wasm []byte, assets ...frame.Asset) (P
 	if onnx.Is(wasm) {
 		return s.pushModel(ctx, wasm, assets)
 	}
+	if bytes.HasPrefix(wasm, []byte("version https://git-lfs")) {
+		return Pushed{}, fmt.Errorf("%w: the file is a Git LFS pointer; run git lfs pull to get its contents", ErrRefused)
+	}
 	if isProcess(wasm) {
 		return s.pushProcess(ctx, wasm, assets)
 	}

@@ -128,3 +128,15 @@ func FuzzPredict(f *testing.F) {
 		}
 	})
 }
+
+// The expected values are those of ONNX Runtime.
+func TestANormalizerSkipsMissingValuesInItsMaximum(t *testing.T) {
+	node := onnxtest.Node("ai.onnx.ml", "Normalizer", []string{"x"}, []string{"y"}, nil) // the default norm is MAX
+	m, err := Parse(onnxtest.Model(onnxtest.Input("x", onnxtest.Float32, 3), node, onnxtest.Output("y")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := predict(m.NewPredictor(), request(1, 1.0, nil, 4.0), 0); fmt.Sprint(got) != "[0.25 NaN 1]" {
+		t.Errorf("got %v, %v", got, err)
+	}
+}

@@ -3,6 +3,7 @@ package onnx
 import (
 	"cmp"
 	"math"
+	"slices"
 )
 
 func scaler(c *compiler) *tensor {
@@ -29,11 +30,14 @@ func imputer(c *compiler) *tensor {
 }
 
 func normalizer(c *compiler) *tensor {
-	norms := map[string]func([]float64) float64{"MAX": largest, "L1": l1Norm, "L2": l2Norm}
+	norms := map[string]func([]float64) float64{"MAX": largestNumber, "L1": l1Norm, "L2": l2Norm}
 	x := c.numbers(0)
 	norm := c.reduce(float64Type, x, []int{-1}, norms[c.choice("norm", "MAX", "L1", "L2")])
 	return c.combine(float32Type, x, norm, func(x, norm float64) float64 { return x / cmp.Or(norm, 1) })
 }
+
+// largestNumber skips missing values, as the Normalizer of ONNX Runtime does.
+func largestNumber(values []float64) float64 { return slices.MaxFunc(values, cmp.Compare) }
 
 // positions maps the sortKey of each value of a constant to its index.
 func (c *compiler) positions(keys *tensor) map[uint64]int {
