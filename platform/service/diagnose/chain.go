@@ -276,8 +276,8 @@ func (f *Facts) outside(p place, o *Operator) (Cause, bool) {
 		c.Kind = ServerAway
 		c.Text = sentence("%s has %s pending: %s", o.ID, many(o.Requests, "request", "requests"), o.Problem)
 		c.Do = "check that the endpoint is running and reachable; requests are retried automatically"
-	case o.Kind == Other && recent && !o.From.IsZero(): // without requests, it can only be waiting for its state
-		c.Kind, c.Text, c.Do = CannotStore, sentence("%s is blocked: %s", o.ID, o.Problem), "run weir doctor to check the storage"
+	case o.Kind == Other && recent && !o.From.IsZero(): // without requests, it is waiting for its state or its process
+		c.Kind, c.Text, c.Do = CannotStore, sentence("%s is blocked: %s", o.ID, o.Problem), "check the function's process if it has one, or run weir doctor to check the storage"
 	case o.Kind == Server && o.Quarantined > 0:
 		c.Kind = Quarantined
 		c.Text = sentence("Calls to %s keep failing, so their messages are quarantined", many(o.Quarantined, "address", "addresses"))

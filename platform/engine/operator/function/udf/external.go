@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/process"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/wasmhost"
@@ -65,6 +66,22 @@ func openExternal(s *setup, namespace string, config []byte, imports wasmhost.Im
 func (x *external) close() {
 	x.end()
 	x.clients.Close()
+}
+
+// reportSilence makes a call that takes far longer than calls are sized for the operator's problem, until end is called.
+func reportSilence(m *operator.Meter) (end func()) {
+	const after = 10 * time.Second
+	reported := make(chan struct{})
+	timer := time.AfterFunc(after, func() {
+		m.Hear(fmt.Sprintf("its process has not answered a call for more than %s", after))
+		close(reported)
+	})
+	return func() {
+		if !timer.Stop() {
+			<-reported
+			m.Hear("")
+		}
+	}
 }
 
 // awaitProcess examines the error of a call. If the call should be repeated, it waits for the next attempt.

@@ -97,6 +97,7 @@ func (g *guest) call(c *frame.Call, size int, entropy wasmhost.Entropy) (out []b
 		Deadline: started.Add(g.timeout), ClockMicros: c.Clock, Entropy: entropy, MaxOutputBytes: c.MaxOutput + abi.EffectsSlackBytes,
 	}
 	if x := g.external; x != nil {
+		defer reportSilence(g.ctx.Meter)()
 		out, err = x.Call(x.life, size, g.write, options)
 		return out, time.Since(started), err
 	}
