@@ -33,6 +33,7 @@ var webAPIs = []struct {
 	{"digest.ts", lazyregexp.New(`\bsubtle\b`)},
 	{"hex.ts", lazyregexp.New(`\b(to|from)Hex\b`)},
 	{"url.ts", lazyregexp.New(`\bURL(SearchParams)?\b`)},
+	{"regexpstatics.ts", lazyregexp.New(`\bRegExp(\.(\$|input|last|left|right)|\[)`)},
 	{"intl.ts", lazyregexp.New(`\bIntl\b`)},
 	{"collator.ts", lazyregexp.New(`\b(Collator|localeCompare|toLocale(Lower|Upper)Case)\b`)},
 	{"numberformat.ts", lazyregexp.New(`\b(NumberFormat|toLocaleString)\b`)},

@@ -6,6 +6,7 @@ import json
 import os
 import sys
 import threading
+import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
@@ -59,6 +60,7 @@ def test_a_replay_repeats_time_and_randomness(tmp_path: Path) -> None:
     class Echo(BaseHTTPRequestHandler):
         def do_POST(self) -> None:
             received.append(body := self.rfile.read(int(self.headers["Content-Length"])))
+            time.sleep(1)  # the clock's seconds change
             self.send_response(200)
             self.end_headers()
             self.wfile.write(body)
@@ -82,6 +84,7 @@ async def draw(row: Row, echo: weir.Endpoint) -> Row:
     import seeds_itself
     randomness = [uuid.uuid4(), secrets.token_hex(), os.urandom(4), random.random(), own.random(), random.Random().random()]
     drawn = [str(value) for value in [*randomness, time.time(), time_ns(), datetime.datetime.now(datetime.UTC)]]
+    drawn += [time.strftime("%c"), str(time.gmtime()), time.ctime(), os.environ["PYTHONHASHSEED"]]
     assert (await echo.post("/", json=drawn)).json() == drawn
     return row
 """)

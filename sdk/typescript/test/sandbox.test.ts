@@ -263,6 +263,10 @@ test("web APIs return what they return in Node.js, or fail the row", { skip }, a
   )
 })
 
+testBoth("the legacy properties of RegExp describe the last match", (suffix) => {
+  assert.deepEqual(run(`statics${suffix}`, [{ text: "a 12-b" }], "out").out.out, ['{"found":["12","","12-","a ","b","b"]}'])
+})
+
 testBoth("integers of every length pass through objects of any layout", (suffix) => {
   const numbers = Array.from({ length: 53 }, (_, bits) => [2 ** bits, 2 ** (bits + 1) - 1].flatMap((n) => [n, -n])).flat()
   const keys = ["k", "an ASCII key", "longer than a word: é"]

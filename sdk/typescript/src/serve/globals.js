@@ -20,6 +20,19 @@ export function installGlobals(host) {
   })
   Date.prototype.constructor = Date
 
+  const formats = Intl.DateTimeFormat.prototype
+  const { formatToParts } = formats
+  const boundFormat = /** @type {() => (date: unknown) => string} */ (Object.getOwnPropertyDescriptor(formats, "format")?.get)
+  formats.formatToParts = function (date = Date.now()) {
+    return formatToParts.call(this, date)
+  }
+  Object.defineProperty(formats, "format", {
+    get() {
+      const format = boundFormat.call(this)
+      return (/** @type {unknown} */ date = Date.now()) => format(date)
+    },
+  })
+
   const systemRandom = Math.random
   Math.random = () => (host.call ? host.random() : systemRandom())
 

@@ -23,7 +23,7 @@ class Worker:
 
     def __init__(self, script: Path) -> None:
         command = [sys.executable, "-P", "-m", "weir.serve._worker", str(script)]
-        env = os.environ | {"TZ": "UTC"}  # as in the sandbox
+        env = os.environ | {"TZ": "UTC", "PYTHONHASHSEED": "0"}  # as in the sandbox; sets have the same order in every worker
         # In its own session, it is not interrupted before the server, which would report that as a crash.
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True, env=env)
         self.manifest = b""

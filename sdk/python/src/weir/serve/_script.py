@@ -36,6 +36,11 @@ def _now(tz: tzinfo | None = None) -> datetime:
 _CLOCKS: dict[Any, Callable[..., Any]] = {
     time.time: lambda: _micros() / 1e6,
     time.time_ns: lambda: _micros() * 1000,
+    time.gmtime: lambda seconds=None: time.gmtime(_micros() // 1_000_000 if seconds is None else seconds),
+    time.localtime: lambda seconds=None: time.localtime(_micros() // 1_000_000 if seconds is None else seconds),
+    time.ctime: lambda seconds=None: time.ctime(_micros() // 1_000_000 if seconds is None else seconds),
+    time.asctime: lambda moment=None: time.asctime(moment or time.localtime(_micros() // 1_000_000)),
+    time.strftime: lambda pattern, moment=None: time.strftime(pattern, moment or time.localtime(_micros() // 1_000_000)),
     datetime.now: _now,
     datetime.utcnow: lambda: _now(),
     datetime.today: lambda: _now(),
