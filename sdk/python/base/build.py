@@ -113,6 +113,7 @@ CHANGES = {
         ("        super().seed(a)\n", "        super().seed(a)\n        __import__('weir._entropy')._entropy.track(self, a)\n"),
         ("        version = state[0]\n", "        version = state[0]\n        __import__('weir._entropy')._entropy.track(self, state)\n"),
     ],
+    "types": [("import _socket\n", "import _datetime\n"), ("_socket.CAPI", "_datetime.datetime_CAPI")],  # for typing_extensions
     "xml.sax.saxutils": [(", urllib.request\n", "\n"), ("urllib.request.urlopen", '__import__("urllib.request").request.urlopen')],
     "zoneinfo._tzpath": [("import sysconfig\n", ""), ('sysconfig.get_config_var("TZPATH")', '""')],
     "zoneinfo._common": [
