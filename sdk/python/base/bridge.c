@@ -764,3 +764,10 @@ clock_t __clock(void) {
 }
 
 clock_t clock(void) { return __clock(); }
+
+/* Replaces the C library's function, which first measures the whole string. The tokenizer calls it for each line of a file. */
+char *(strchr)(const char *s, int c) {
+    for (; *s != (char)c; s++)
+        if (!*s) return NULL;
+    return (char *)s;
+}
