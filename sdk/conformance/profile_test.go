@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/access/local"
+	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/wasmhost/profile"
 )
 
@@ -53,6 +54,24 @@ func TestProfilingAScriptDoesNotChangeItsResults(t *testing.T) {
 				t.Errorf("got the lines %v, want %v first", lines, here)
 			}
 		})
+	}
+}
+
+func TestAPythonFunctionThatReleasesTheInterpreterLockCountsAsItsCaller(t *testing.T) {
+	script(t, "python.wasm", modulefile.InterpreterVariable, "")
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "digest.py"), []byte(`import hashlib, weir
+@weir.scalar
+def digest(n: int) -> str:
+    data = bytes(n)
+    return hashlib.sha256(data).hexdigest()
+`))
+	write(t, filepath.Join(dir, "digest.sql"), []byte(`CREATE TABLE t (n BIGINT) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json');
+CREATE FUNCTION digest AS 'digest.py#digest'; SELECT digest(n) FROM t;`))
+	var lines []profile.Line
+	runLocally(t, filepath.Join(dir, "digest.sql"), bytes.Repeat([]byte("{\"n\":500000}\n"), 30), func(p *profile.Profile) { lines = p.Lines() })
+	if len(lines) == 0 || lines[0].Line != 5 {
+		t.Errorf("got the lines %v", lines)
 	}
 }
 

@@ -707,7 +707,8 @@ __attribute__((export_name("weir_warm"))) const char *weir_warm(void) { return b
 static void stack_put_string(PyObject *s) { stack_put_name(PyUnicode_DATA(s), (uint32_t)PyUnicode_GET_LENGTH(s), PyUnicode_KIND(s)); }
 
 static void stack_put_frames(void) {
-    PyThreadState *thread = _PyThreadState_GET();
+    PyInterpreterState *interpreter = PyInterpreterState_Main(); /* the current thread is NULL while a function releases the GIL */
+    PyThreadState *thread = interpreter ? PyInterpreterState_ThreadHead(interpreter) : NULL;
     _PyInterpreterFrame *f = thread ? thread->current_frame : NULL;
     for (uint32_t depth = 0; f && depth < MAX_STACK_FRAMES; f = f->previous, depth++) {
         if (f->owner == FRAME_OWNED_BY_CSTACK) continue; /* marks a call from C */

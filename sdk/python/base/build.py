@@ -115,7 +115,11 @@ CHANGES = {
     ],
     "types": [("import _socket\n", "import _datetime\n"), ("_socket.CAPI", "_datetime.datetime_CAPI")],  # for typing_extensions
     "xml.sax.saxutils": [(", urllib.request\n", "\n"), ("urllib.request.urlopen", '__import__("urllib.request").request.urlopen')],
-    "zoneinfo._tzpath": [("import sysconfig\n", ""), ('sysconfig.get_config_var("TZPATH")', '""')],
+    "zoneinfo._tzpath": [
+        ("import sysconfig\n", ""),
+        ('sysconfig.get_config_var("TZPATH")', '""'),
+        ("    from importlib import resources\n", "    from _weir_zones import ZONES\n    return set(ZONES)\n"),
+    ],
     "zoneinfo._common": [
         ("    from importlib import resources\n", "    from io import BytesIO\n    from _weir_zones import ZONES\n"),
         ("path = resources.files(package_name).joinpath(resource_name)", "return BytesIO(ZONES[key])"),

@@ -24,7 +24,9 @@ def strftime(format: str, /, *at: Any) -> str:
             raise ValueError(f"the strftime directive {match[0]} is not supported in the sandbox")
         return text.lower() if letter == "P" else text.upper() if "^" in flags else text
 
-    return _strftime(format, *at) or re.sub(r"(?s)%([-_0^#\d]*[EO]?)(.?)", directive, format)
+    # CPython passes each run of ASCII characters separately, so a lacking directive would empty only a part of other formats.
+    whole = format.isascii() and "\0" not in format and _strftime(format, *at)
+    return whole or re.sub(r"(?s)%([-_0^#\d]*[EO]?)(.?)", directive, format)
 
 
 def install() -> None:

@@ -14,6 +14,7 @@ import xml.etree.ElementTree as ET
 import xml.sax.saxutils
 import zipfile
 import zlib
+import zoneinfo
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime
@@ -75,6 +76,8 @@ USES: dict[str, Callable[[], object]] = {
     "email": mail,
     "files": files,
     "strftime": lambda: [datetime(2026, 1, 5, 3, 4).strftime(f) for f in ("at %l:%M %P", "%k|%-l|%^b %%l %-d%Z", "%z", "")],
+    "accented": lambda: [datetime(2026, 1, 5, 15, 4).strftime(f) for f in ("%Y年%m月%d日 %k時", "%d %b · %l:%M %P", "%^b é %%k")],
+    "zones": lambda: {"Europe/Berlin", "UTC", "Mars/Olympus"} & zoneinfo.available_timezones() == {"Europe/Berlin", "UTC"},
     "seeded": lambda: random.Random(7).random() == SEEDED.random(),
 }
 
