@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 from enum import IntEnum
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, overload
 
 from . import _host
 
@@ -108,6 +108,10 @@ class Map[K, V](_Numbered):
 
     __slots__ = ()
 
+    @overload
+    def get(self, key: K, default: None = None) -> V | None: ...
+    @overload
+    def get(self, key: K, default: V) -> V: ...
     def get(self, key: K, default: V | None = None) -> V | None:
         """Returns a copy of the entry's value. If you modify it, store it again."""
         value = _host.current.map_get(self._at, key)
