@@ -57,7 +57,7 @@ func simplifications(c *Case) iter.Seq[func()] {
 	}
 	options := reflect.ValueOf(&c.Options).Elem()
 	for i := range options.NumField() {
-		if name := options.Type().Field(i).Name; !options.Field(i).IsZero() && name != "Mode" && name != "Wraps" && name != "Lateness" && (name != "Sentinels" || !c.Options.Idleness) && (name != "Idleness" || !c.Options.Quiet) && c.Options.TTL != LongTTL {
+		if name := options.Type().Field(i).Name; !options.Field(i).IsZero() && name != "Mode" && name != "Wraps" && name != "Lateness" && name != "Sentinels" && (name != "Idleness" || !c.Options.Quiet) && c.Options.TTL != LongTTL {
 			add(options.Field(i).SetZero)
 		}
 	}

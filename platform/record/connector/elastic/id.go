@@ -32,7 +32,7 @@ func (k *identity) of(columns []frame.Column, row int) ([]byte, error) {
 			k.room = append(k.room, k.between...)
 		}
 		from := len(k.room)
-		k.room = scalar.AppendText(k.room, c, row)
+		k.room = scalar.AppendKeyText(k.room, c, row)
 		if !utf8.Valid(k.room[from:]) {
 			return nil, fmt.Errorf("key column %s is not valid UTF-8, which a document ID requires; encode binary keys with TO_BASE64", k.names[i])
 		}

@@ -36,7 +36,7 @@ func keyText(column *frame.Column, row int) []byte {
 	if column.Type.Kind.VarLen() {
 		return column.BytesAt(row)
 	}
-	return scalar.AppendText(nil, column, row)
+	return scalar.AppendKeyText(nil, column, row)
 }
 
 // subjectOf returns the subject of a row's key. Only its last column can contain dots, so that keys are unambiguous.

@@ -18,7 +18,7 @@ func appendKey(dst []byte, columns []frame.Column, key []int, row int) []byte {
 		if i > 0 {
 			dst = append(dst, ':')
 		}
-		dst = scalar.AppendText(dst, &columns[at], row)
+		dst = scalar.AppendKeyText(dst, &columns[at], row)
 	}
 	return dst
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -95,8 +96,28 @@ func NewEncoderWith(rows *schema.Schema, columns []string, keys format.Encoder) 
 // Load sets the columns for the following calls of Append.
 func (e *Encoder) Load(columns []frame.Column) {
 	for i, at := range e.index {
-		e.values[i] = columns[at]
+		e.values[i] = withoutNegativeZeros(columns[at])
 	}
+}
+
+// withoutNegativeZeros returns a column in which equal floats have equal bytes. Otherwise a delete could miss its row.
+func withoutNegativeZeros(c frame.Column) frame.Column {
+	if c.Type == nil || c.Type.Kind != schema.Float32 && c.Type.Kind != schema.Float64 {
+		return c
+	}
+	width, copied := 8, false
+	if c.Type.Kind == schema.Float32 {
+		width = 4
+	}
+	for i := range c.Length {
+		if x := c.FloatAt(i); x == 0 && math.Signbit(x) {
+			if !copied {
+				c.Values, copied = slices.Clone(c.Values), true
+			}
+			clear(c.Values[i*width:][:width])
+		}
+	}
+	return c
 }
 
 // Check returns the reason why the format cannot encode the key of a row, or nil. No key column may be null.

@@ -1,6 +1,7 @@
 package rowkey
 
 import (
+	"math"
 	"strings"
 	"testing"
 
@@ -157,5 +158,27 @@ func TestTheEmptyStringIsAKey(t *testing.T) {
 	e.Load(b.Finish("", 0).Columns)
 	if key, ok := e.Append(nil, 0); !ok || key == nil || len(key) != 0 {
 		t.Errorf("got %#v, %t", key, ok)
+	}
+}
+
+func TestBothZerosHaveOneKey(t *testing.T) {
+	rows := schema.MustParse("x:float64,y:float32")
+	b := batch.NewBuilder(rows)
+	if _, err := decoder(t, rows, []string{"x"}, Auto).DecodeChanges(b, &format.Record{Value: []byte(`{"x":-0.0,"y":-0.0}`)}); err != nil {
+		t.Fatal(err)
+	}
+	b.EndRow(0)
+	for key, want := range map[string]string{"x": "0", "y": "0", "x y": `{"x":0,"y":0}`} {
+		e, err := NewEncoder(rows, strings.Fields(key), Auto)
+		if err != nil {
+			t.Fatal(err)
+		}
+		e.Load(b.Rows.Columns())
+		if got, _ := e.Append(nil, 0); strings.ReplaceAll(string(got), ".0", "") != want {
+			t.Errorf("the key of %s is %s, want %s", key, got, want)
+		}
+	}
+	if !math.Signbit(b.Rows.Columns()[0].FloatAt(0)) {
+		t.Error("the value has lost its sign")
 	}
 }

@@ -49,3 +49,11 @@ func ParseBool(text []byte) (value, ok bool) {
 	value = bytes.EqualFold(text, []byte("true"))
 	return value, value || bytes.EqualFold(text, []byte("false"))
 }
+
+// AppendKeyText is AppendText for a value that identifies a row. Equal values have equal texts, so a negative zero is 0.
+func AppendKeyText(dst []byte, c *frame.Column, row int) []byte {
+	if kind := c.Type.Kind; (kind == schema.Float32 || kind == schema.Float64) && !c.Null(row) && c.FloatAt(row) == 0 {
+		return append(dst, '0')
+	}
+	return AppendText(dst, c, row)
+}
