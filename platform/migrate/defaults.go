@@ -1,13 +1,18 @@
 package migrate
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // formerDefaults returns the options whose defaults have changed in 0.5, and on which state can depend.
@@ -19,6 +24,22 @@ func formerDefaults() map[string]string {
 	return defaults
 }
 
+// textKeySinks are the connectors that wrote the sign of a zero in a key before 0.5.
+var textKeySinks = []string{"topic", "kafka", "nats-kv", "redis", "elasticsearch"}
+
+// markSignedZeros marks the sinks whose destinations can have entries under the key -0.
+func markSignedZeros(g *jobgraph.Graph, plan *physical.Plan) (err error) {
+	for _, n := range plan.Nodes {
+		if c, ok := n.Config.(sink.Config); ok && slices.Contains(textKeySinks, c.Connector) && c.FloatKeys(n.Input(0).Schema) != nil {
+			c.SignedZeros, g.Defaults[pipelinespec.SignedZerosDefault] = true, "true"
+			if n.Stored.Config, err = json.Marshal(c); err != nil {
+				return fmt.Errorf("operator %s: %w", n.Stored.ID, err)
+			}
+		}
+	}
+	return nil
+}
+
 // withFewestDefaults returns a plan that continues a script with today's default of each option that makes no difference to
 // its state and results.
 func withFewestDefaults(p Pipeline, plan *pipelinespec.Pipeline) (*pipelinespec.Pipeline, error) {
@@ -28,6 +49,9 @@ func withFewestDefaults(p Pipeline, plan *pipelinespec.Pipeline) (*pipelinespec.
 	for _, option := range slices.Sorted(maps.Keys(plan.Defaults)) {
 		if slices.Contains(pipelinespec.TableDefaults, option) {
 			continue // the compiler has removed those that make no difference
+		}
+		if option == pipelinespec.SignedZerosDefault {
+			continue // the destination depends on it
 		}
 		fewer := maps.Clone(plan.Defaults)
 		delete(fewer, option)

@@ -81,6 +81,9 @@ func (f *formerGraph) upgrade() error {
 			plan = physical.LoadPlan(g)
 		}
 	}
+	if err := markSignedZeros(g, plan); err != nil {
+		return err
+	}
 	if version < version3 {
 		plan = physical.LoadPlan(g)
 		if slices.ContainsFunc(plan.Nodes, retractsLongKeys) {

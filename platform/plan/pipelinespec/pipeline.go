@@ -76,6 +76,10 @@ const StrictOption = "pipeline.strict"
 // InexactOption is the setting that accepts queries whose results can keep outdated rows.
 const InexactOption = "pipeline.allow-inexact"
 
+// SignedZerosDefault is the entry of Pipeline.Defaults that a pipeline has while its sinks' destinations can have separate
+// entries for the keys 0 and -0. Users cannot set it.
+const SignedZerosDefault = "signed-zero-keys"
+
 // The entries of Pipeline.Defaults that concern how tables are read. A pipeline has one, with the value false, only while its
 // state depends on that.
 const (

@@ -138,6 +138,7 @@ func (p *placer) sinkConfig(n *node) sink.Config {
 	c := sink.Config{Mode: n.chosen.Mode, Guarantee: connector.Guarantee(s.Guarantee.Value), Deferred: n.deferred}
 	if c.Mode != connector.Append { // who only appends has the key among the options, as ever
 		c.Key = n.chosen.Key
+		c.SignedZeros = p.file.Defaults[pipelinespec.SignedZerosDefault] != "" && c.FloatKeys(n.inputs[0].stream().Schema) != nil
 	}
 	if c.Guarantee == "" {
 		c.Guarantee = n.chosen.Guarantee

@@ -44,3 +44,45 @@ func TestOverflowsAreDetectedInReleasedPipelines(t *testing.T) {
 		s.answers("SELECT v FROM "+name, want...)
 	}
 }
+
+// The released sink writes the key -0, so its topic has an entry that today's sink cannot address.
+func TestAReleasedSinkStopsAtAKeyOfNegativeZero(t *testing.T) {
+	script := func(name, key string) string {
+		return sqlHeader(name, 1) + topicTable("readings", "k DOUBLE, n INT") + topicTable(name, "k DOUBLE, n INT, PRIMARY KEY (k) NOT ENFORCED") +
+			"INSERT INTO " + name + " SELECT " + key + ", n FROM readings;"
+	}
+	names := []string{"recomputed", "edited"}
+	s := newSite(t)
+	s.serve(previousRelease(t).binary)
+	s.weir("", "topic", "create", "readings", "--partitions", "1")
+	s.weir(`{"k":-0.0,"n":1}`, "topic", "publish", "readings")
+	for _, name := range names {
+		s.weir("", "topic", "create", name, "--partitions", "1")
+		s.weir(script(name, "k"), "pipeline", "apply", "-")
+		s.holds(name, []string{`{"k":-0.0,"n":1}`})
+	}
+	s.stop()
+
+	s.serve(today(t))
+	s.weir(`{"k":1.5,"n":2}`, "topic", "publish", "readings")
+	for _, name := range names {
+		s.holds(name, []string{`{"k":-0.0,"n":1}`, `{"k":1.5,"n":2}`})
+		s.weir("SET 'pipeline.backfill' = 'false';"+script(name, "k"), "pipeline", "apply", "-")
+	}
+	s.weir(`{"k":-0.0,"n":3}`, "topic", "publish", "readings")
+	for _, name := range names {
+		s.state(name, "failed")
+		if status := s.weir("", "pipeline", "status", name); !strings.Contains(status, "key column k is -0") {
+			t.Errorf("the status does not name the cause:\n%s", status)
+		}
+	}
+	s.weir(script("recomputed", "k"), "pipeline", "apply", "-", "--backfill")
+	s.weir(script("edited", "k + 0"), "pipeline", "apply", "-", "--allow-dropped-state")
+	for _, name := range names {
+		s.await("the last row in "+name, func() (bool, string) {
+			rows := strings.Join(s.read(name), "\n")
+			return strings.Contains(rows, `"n":3`), rows
+		})
+		s.state(name, "running")
+	}
+}

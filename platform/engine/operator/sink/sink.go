@@ -39,6 +39,8 @@ type Config struct {
 	CommitGroup string `json:"commit_group,omitempty"`
 	// Deferred makes an at-least-once sink write rows only after their checkpoint is committed; see deferredWriter.
 	Deferred bool `json:"deferred,omitempty"`
+	// SignedZeros is set if the destination can have separate entries for the keys 0 and -0; see checkZeros.
+	SignedZeros bool `json:"signed_zeros,omitempty" lineage:"tuning"`
 }
 
 // Overwrites reports whether a row that is written again replaces the earlier one. In a changelog, it counts twice, even with a key.
@@ -240,6 +242,10 @@ func (o *Operator) writerID() connector.WriterID {
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if err := o.checkZeros(b); err != nil {
+		b.Release()
+		return err
+	}
 	if o.newest != nil {
 		var err error
 		if b, err = o.newest.Of(b, o.refuse); err != nil {

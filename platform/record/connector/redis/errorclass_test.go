@@ -90,6 +90,19 @@ func TestKeysWithTheSameNameDoNotOverwriteEachOther(t *testing.T) {
 	}
 }
 
+func TestBothZerosAreOneKey(t *testing.T) {
+	s := redistest.Shared(t)
+	s.Ask(t, "FLUSHALL")
+	columns := schema.MustParse("n:float64,x:utf8,y:utf8")
+	sink := sinkOf(t, SinkConfig{Schema: columns, Prefix: "h:", Key: []string{"n", "x", "y"}, Guarantee: connector.ExactlyOnce}, nil)
+	if refused := databasetest.Put(t, sink, 1, databasetest.Made(t, columns, `{"n":-0.0,"x":"a:b","y":"c"}`, `{"n":0,"x":"a","y":"b:c"}`)); len(refused) != 1 {
+		t.Errorf("refused %q, want the second row, whose hash has the same name", refused)
+	}
+	databasetest.Same(t, s.Ask(t, "HGETALL", "h:0:a:b:c"), []string{"n", "0", "x", "a:b", "y", "c"})
+	databasetest.Put(t, sink, 2, databasetest.Made(t, columns, `-{"n":0,"x":"a:b","y":"c"}`))
+	databasetest.Same(t, s.Ask(t, "KEYS", "h:*"), nil)
+}
+
 // The worker is killed after Redis has executed the transaction, and before the dead letters are stored.
 func TestRejectedRowsAreReportedAgainAfterACrash(t *testing.T) {
 	s := redistest.Shared(t)

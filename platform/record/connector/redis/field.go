@@ -52,11 +52,14 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 var errMissing = errors.New("the field is missing, but the column is not nullable")
 
 // encoder formats a column as the value of a field.
-type encoder struct{ json *jsonformat.ValueEncoder }
+type encoder struct {
+	json  *jsonformat.ValueEncoder
+	isKey bool // the field must equal its part of the hash's name
+}
 
 func newEncoder(t *schema.Type) *encoder {
 	if t.Kind.Nested() {
-		return &encoder{jsonformat.NewValueEncoder(t)}
+		return &encoder{json: jsonformat.NewValueEncoder(t)}
 	}
 	return &encoder{}
 }
@@ -64,6 +67,9 @@ func newEncoder(t *schema.Type) *encoder {
 func (e *encoder) append(dst []byte, c *frame.Column, row int) []byte {
 	if e.json != nil {
 		return e.json.Append(dst, c, row)
+	}
+	if e.isKey {
+		return scalar.AppendKeyText(dst, c, row)
 	}
 	return scalar.AppendText(dst, c, row)
 }

@@ -53,7 +53,7 @@ func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements
 		if at < 0 {
 			return nil, database.Permanent(nil, "key column %s not found among the columns %s", name, rows)
 		}
-		s.key = append(s.key, at)
+		s.key, s.columns[at].isKey = append(s.key, at), true
 	}
 	return s, nil
 }
