@@ -104,6 +104,7 @@ tasks:
     desc: 'Compare ordinary functions with plain programs and PyFlink (requires Linux, Rust, Node.js, Java 17 and micromamba): task bench:programs -- --languages go'
     deps: [build, python, typescript, 'bench:pyflink']
     cmds:
+      - rustup target add wasm32-wasip1
       - python3 platform/proof/bench/programs/compare.py --pyflink bin/pyflink/bin/python {{.CLI_ARGS}}
 
   bench:models:

@@ -1,4 +1,4 @@
-"""Compares ordinary functions in `weir run` with the same logic in a plain program, and Python's with PyFlink.
+"""Compares ordinary functions in `weir run` with the same logic in a plain program, also on wazero alone, and Python's with PyFlink.
 
 The programs are in testdata. The exit status is 1 if their outputs differ. docs/internals/benchmarks.md describes the method.
 """
@@ -25,6 +25,11 @@ LANGUAGES = {
     "python": (100_000, "", "functions.py", [sys.executable, "native.py"]),
     "typescript": (100_000, "", "functions.ts", ["node", "native.ts"]),
 }  # fmt: skip
+# The command that builds the plain program for WASI, and its module.
+WASI = {
+    "rust": ("cargo build -q --release --example native --target wasm32-wasip1", "target/wasm32-wasip1/release/examples/native.wasm"),
+    "go": ("GOOS=wasip1 GOARCH=wasm go build -o native.wasm ./native", "native.wasm"),
+}
 PIPELINE = """pipeline: {0}
 module: {1}
 sources: {{in: {{topic: {0}, format: json, {2}}}}}
@@ -43,6 +48,9 @@ def build(weir: str, language: str) -> Path:
                 path.unlink()
     shutil.copytree(HERE / "testdata" / language, project, dirs_exist_ok=True)
     subprocess.run(["sh", "-ec", LANGUAGES[language][1]], cwd=project, check=True)
+    if language in WASI:
+        subprocess.run(["sh", "-ec", WASI[language][0]], cwd=project, check=True)
+        subprocess.run(["go", "build", "-o", project.absolute() / "wazero.bin", "./wazero"], cwd=HERE, check=True)
     return project
 
 
@@ -65,11 +73,14 @@ def compare(args: argparse.Namespace, language: str, project: Path, program: str
         "weir": lambda source, target: [args.weir, "run", "-q", f"{program}.yaml", "--input", source, "--output", target],
         "plain": lambda source, target: [*plain, program, source, target],
     }
+    if language in WASI:
+        commands["wazero"] = lambda source, target: ["./wazero.bin", WASI[language][1], program, source, target]
     if language == "python" and args.pyflink:
         commands["pyflink"] = lambda source, target: [args.pyflink, HERE / "flinkpeer.py", program, source, target]
     with contextlib.chdir(project):
         Path(f"{program}.yaml").write_text(PIPELINE.format(program, module, inputs.PROGRAMS[program][1]))
-        measure.cpu_seconds(commands["weir"](tiny, measure.output_of("weir")))  # fills the compilation cache
+        for name in commands.keys() & {"weir", "wazero"}:  # fills the compilation caches
+            measure.cpu_seconds(commands[name](tiny, measure.output_of(name)))
         measure.compare(f"{language} {program}", commands, small, large, args.rounds)
         different = [name for name in commands if results(name) != results("plain")]
     if different:
