@@ -8,7 +8,7 @@ vars:
   # The task test:race:long has the packages that take minutes to compile and test with the race detector.
   CONCURRENT_PACKAGES: >-
     ./platform/engine/runtime/barrier ./platform/engine/runtime/exchange/... ./platform/engine/operator/source
-    ./platform/control/cluster ./platform/control/storeowner ./platform/store/checkpointlog ./raftmeta
+    ./platform/control/cluster ./platform/control/storeowner ./platform/topics/checkpointlog ./raftmeta
     ./platform/store/blob/fileblob
 
 env:

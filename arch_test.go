@@ -38,7 +38,7 @@ var layers = []string{
 
 	"platform/base/aio", "platform/base/tick", "platform/base/sysmon", "platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/lazyregexp", "platform/base/shellquote", "platform/base/cron", "platform/base/kerberos", "platform/base/durable", "platform/base/diskspace", "platform/base/dirorigin", "platform/base/testparallel", "platform/base/duration", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/scratch", "platform/base/stack", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/maxprocs", "platform/base/procstats", "platform/base/memory", "platform/base/admission",
 
-	"platform/store/blob", "platform/store/objects", "platform/store/topicarchive", "platform/store/natslimits", "platform/store/jsdomain", "platform/store/state", "platform/store/snapshot", "platform/store/lsm", "platform/store/state/disk", "platform/store/state/auto", "platform/store/state/backends", "platform/store/state/lazy", "platform/store/modules", "platform/store/embednats", "platform/store/checkpointlog",
+	"platform/store/blob", "platform/store/objects", "platform/topics/topicarchive", "platform/topics/natslimits", "platform/topics/jsdomain", "platform/store/state", "platform/store/snapshot", "platform/store/lsm", "platform/store/state/disk", "platform/store/state/auto", "platform/store/state/backends", "platform/store/state/lazy", "platform/store/modules", "platform/topics/embednats", "platform/topics/checkpointlog",
 
 	"platform/record/int128", "platform/record/exactsum", "platform/record/sqltype", "platform/record/sqlvalue", "platform/record/packed", "platform/record/valuerange", "platform/record/batch", "platform/record/timeprecision", "platform/record/javaregexp", "platform/record/collation", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/format", "platform/record/connector", "platform/record/statefun",
 
@@ -70,7 +70,7 @@ var owners = map[string]string{
 	"github.com/google/pprof":             "wasmhost/profile",
 	"github.com/hashicorp/raft":           "raftmeta",
 	"go.etcd.io/bbolt":                    "raftmeta",
-	"github.com/nats-io/nats-server/v2":   "platform/store/embednats",
+	"github.com/nats-io/nats-server/v2":   "platform/topics/embednats",
 	"github.com/reeflective/readline":     "platform/access/cli/lineeditor",
 	"github.com/spf13/cobra":              "platform/access/cli",
 	"go.yaml.in/yaml/v3":                  "platform/plan/pipelinefile",

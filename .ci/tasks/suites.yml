@@ -124,7 +124,7 @@ tasks:
     cmds:
       - GOBIN=/tmp/weir-nats2.14 go install github.com/nats-io/nats-server/v2@v2.14.0
       - WEIR_TEST_NATS_SERVER=/tmp/weir-nats2.14/nats-server go test ./platform/record/connector/nats -count 1
-      - sh .ci/nats.sh v2.15.0 ./platform/record/connector/jetstream
+      - sh .ci/nats.sh v2.15.0 ./platform/topics/jetstream
 
   test:topologies:
     desc: 'Run mirrors with random DML, DDL, topologies and failovers (requires MariaDB and the tools of test:postgres): task test:topologies ROUNDS=20'
@@ -327,10 +327,10 @@ tasks:
   test:race:long:
     desc: Test the task runtime, sinks, the controller and the JetStream connector with the race detector (requires a C compiler)
     cmds:
-      # The tests of control/wakeup and store/embednats are omitted, because they provoke races inside nats.go and nats-server.
+      # The tests of control/wakeup and topics/embednats are omitted, because they provoke races inside nats.go and nats-server.
       - >-
         CGO_ENABLED=1 go test -tags light -vet=off -race -timeout 30m ./platform/engine/runtime ./platform/engine/worker
-        ./platform/engine/operator/sink ./platform/control/agent ./platform/control/controller ./platform/record/connector/jetstream
+        ./platform/engine/operator/sink ./platform/control/agent ./platform/control/controller ./platform/topics/jetstream
 
   test:console:connections:
     desc: Test the console's connection form against Kafka and MySQL (requires Chromium, Java and Maven)

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/bloburl"
 	"github.com/weirstream/weir/platform/store/blob/tierblob"
-	"github.com/weirstream/weir/platform/store/checkpointlog"
+	"github.com/weirstream/weir/platform/topics/checkpointlog"
 )
 
 const shutdownFoldTimeout = 5 * time.Second

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/dirorigin"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

@@ -20,8 +20,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
-	"github.com/weirstream/weir/platform/store/embednats"
-	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/platform/topics/embednats"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
-	"github.com/weirstream/weir/platform/store/embednats"
-	"github.com/weirstream/weir/platform/store/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats/natstest"
 )
 
 func TestDiagnosticsAnswerWhileTheBucketHangs(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/access/rpc"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 )
 
 // maxTopicProbes limits the topics whose public subject the doctor subscribes to.

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

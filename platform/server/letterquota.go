@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
 )
 
 // defaultLetterQuota limits a dead-letter topic without a retention, so that one pipeline cannot fill the storage of all others.

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

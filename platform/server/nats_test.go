@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 )
 
 func TestOnlyWorkersReceiveTheCredentialsOfAnExternalNATS(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/access/cli"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
-	"github.com/weirstream/weir/platform/store/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 func TestAClusterUsesJetStreamBehindALeafNode(t *testing.T) {

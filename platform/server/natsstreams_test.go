@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/store/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/embednats/natstest"
 )
 
 // natsHub has streams and buckets that Weir reaches only through a leaf node.

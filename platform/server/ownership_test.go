@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 )
 
 const countView = "CREATE MATERIALIZED VIEW totals AS SELECT COUNT(*) AS n FROM events;"

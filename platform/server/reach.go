@@ -22,8 +22,8 @@ import (
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/upgrade"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/store/embednats"
-	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/platform/topics/embednats"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
 )
 
 // Limits of what this process asks of controllers.

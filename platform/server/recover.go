@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/dirorigin"
 	"github.com/weirstream/weir/platform/base/durable"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 	"github.com/weirstream/weir/raftmeta"
 )
 

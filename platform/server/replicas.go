@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/history"
 	"github.com/weirstream/weir/platform/service/usage"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // replicaCheckInterval is the pause between two searches for streams that lack replicas.

@@ -8,14 +8,14 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
-	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/topics/embednats"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/memnet"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/access/rpc"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // externalSyncDelay exceeds the default sync interval of NATS, which is two minutes.

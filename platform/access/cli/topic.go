@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 func (a *app) topicCommand() *cobra.Command {

@@ -25,9 +25,9 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/modules"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/wasmhost"
 )
 

@@ -12,11 +12,11 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/control/controller"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
-	"github.com/weirstream/weir/platform/store/embednats"
-	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/platform/topics/embednats"
+	"github.com/weirstream/weir/platform/topics/jetstream"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )

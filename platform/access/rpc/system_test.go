@@ -17,7 +17,7 @@ import (
 	healthv1 "github.com/weirstream/weir/platform/api/grpc/health/v1"
 	"github.com/weirstream/weir/platform/api/grpc/health/v1/healthv1connect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

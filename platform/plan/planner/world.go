@@ -6,7 +6,7 @@ package planner
 
 import (
 	"github.com/weirstream/weir/abi/manifest"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // World is what a plan may refer to.

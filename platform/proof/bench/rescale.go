@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // rescaleRate is how many records come a second while it is rescaled.

@@ -16,8 +16,8 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/server"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // rig is a server on an empty directory and clients of it.

@@ -18,12 +18,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/platform/record/connector/kinesis/kinesistest"
 	"github.com/weirstream/weir/platform/record/connector/mqtt/mqtttest"
 	"github.com/weirstream/weir/platform/record/connector/rabbitmq/rabbitmqtest"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // maxRecords is more than the rows of any table.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // releasedGraphs runs the released planner on the release's own test inputs and writes the job graphs into dir.

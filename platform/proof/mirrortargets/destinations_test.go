@@ -13,9 +13,9 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
-	"github.com/weirstream/weir/platform/store/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 func TestMain(m *testing.M) {

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/fileblob"
 	"github.com/weirstream/weir/platform/store/blob/wal"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 )
 
 func contentOf(name string) []byte { return bytes.Repeat([]byte(name), 700) }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/server"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 )
 
 func TestAPipelineOnTopicsWithSeveralStreamsResumesFromABackup(t *testing.T) {

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/backup/archive"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
-	"github.com/weirstream/weir/platform/store/topicarchive"
+	"github.com/weirstream/weir/platform/topics/jetstream"
+	"github.com/weirstream/weir/platform/topics/topicarchive"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

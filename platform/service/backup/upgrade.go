@@ -10,9 +10,9 @@ import (
 	"github.com/weirstream/weir/platform/migrate"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/backup/archive"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

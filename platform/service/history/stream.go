@@ -9,8 +9,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/store/jsdomain"
-	"github.com/weirstream/weir/platform/store/natslimits"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
+	"github.com/weirstream/weir/platform/topics/natslimits"
 )
 
 // The settings of the history stream, which is created when the first page is stored.

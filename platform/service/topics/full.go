@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

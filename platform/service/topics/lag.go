@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // Lag estimates the number of records in a topic after the given positions.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

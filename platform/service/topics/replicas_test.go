@@ -11,9 +11,9 @@ import (
 	nats_js "github.com/nats-io/nats.go/jetstream"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
-	"github.com/weirstream/weir/platform/store/embednats"
-	"github.com/weirstream/weir/platform/store/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/format/jsonsample"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // sampleTimeout ends a sample that is not yet full.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // The arguments of Scan.

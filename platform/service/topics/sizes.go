@@ -7,7 +7,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // sizesTimeout limits how long a listing waits for NATS.

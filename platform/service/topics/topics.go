@@ -16,8 +16,8 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
-	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/platform/topics/jetstream"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/store/jsdomain"
-	"github.com/weirstream/weir/platform/store/natslimits"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
+	"github.com/weirstream/weir/platform/topics/natslimits"
 )
 
 // The settings of the usage stream, which is created when the first totals are stored.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // Limits of a writerHold. Intervals without a type are in microseconds.

@@ -3,9 +3,9 @@ package source
 import (
 	"time"
 
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // WritersRequest asks for the progress of the pipelines that write to a source's topic (ADR 147).

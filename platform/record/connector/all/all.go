@@ -22,7 +22,6 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/file"
 	"github.com/weirstream/weir/platform/record/connector/http"
 	"github.com/weirstream/weir/platform/record/connector/hybrid"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/mqtt"
 	corenats "github.com/weirstream/weir/platform/record/connector/nats"
 	"github.com/weirstream/weir/platform/record/connector/nexmark"
@@ -34,6 +33,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/topic"
 	"github.com/weirstream/weir/platform/record/connector/values"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // connectors are what a pipeline file may name.

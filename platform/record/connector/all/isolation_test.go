@@ -22,9 +22,9 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // access is one way in which a connector names a resource. Its options contain {dir}, {host}, {topic} or nothing.

@@ -14,9 +14,9 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/topic"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // This file resolves and authorizes every name that a connector uses: hosts, files, topics and secrets. It does so

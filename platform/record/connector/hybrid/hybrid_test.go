@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/platform/topics/embednats"
 )
 
 var rows = schema.MustParse("at:timestamp?,name:utf8")

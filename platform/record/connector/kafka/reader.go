@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
-	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/recordmeta"
 )
 
 // maxBatchRows limits the rows that a reader returns per batch.

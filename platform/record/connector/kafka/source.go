@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/recordmeta"
 )
 
 // StartKind selects the start offset of a partition without a position.

@@ -17,10 +17,10 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
-	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/format/rowkey"
+	"github.com/weirstream/weir/platform/record/recordmeta"
 )
 
 func TestSourceConformance(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nuid"
 
-	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
 )
 
 // send publishes a chain of messages, the first of which has the condition, in the fastest way that the stream allows.

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
 )
 
 // client is a JetStream connection that is opened on demand. One goroutine uses it at a time.

@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nuid"
 
-	"github.com/weirstream/weir/platform/store/jsdomain"
-	"github.com/weirstream/weir/platform/store/natslimits"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
+	"github.com/weirstream/weir/platform/topics/natslimits"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/store/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/embednats/natstest"
 )
 
 func TestAMarkIsFoundBeforeTheMessagesOfOtherPublishers(t *testing.T) {

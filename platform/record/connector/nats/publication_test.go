@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/store/embednats/natstest"
+	"github.com/weirstream/weir/platform/topics/embednats/natstest"
 )
 
 const once = `,"delivery":"exactly-once"`

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
-	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
 )
 
 var serverFields = slices.Concat([]connector.Field{

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/connector/projection"
-	"github.com/weirstream/weir/platform/record/connector/recordmeta"
+	"github.com/weirstream/weir/platform/record/recordmeta"
 )
 
 // maxSplits is low because the server sends every matching message to each split.

@@ -12,10 +12,10 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/csv"
+	"github.com/weirstream/weir/platform/record/recordmeta"
 )
 
 // Layout describes the records of a source. It implements connector.Recoverer.

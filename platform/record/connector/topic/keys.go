@@ -8,10 +8,10 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/projection"
-	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 	formats "github.com/weirstream/weir/platform/record/format/all"
+	"github.com/weirstream/weir/platform/record/recordmeta"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // RecordKeys returns the key reader of a topic source with the given options. Without names, it reads the primary key, and

@@ -13,9 +13,9 @@ import (
 	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/record/connector/mirrortarget"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // Mirror writes the tables of a mirror to topics.

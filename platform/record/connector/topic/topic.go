@@ -14,11 +14,11 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
-	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/rowkey"
+	"github.com/weirstream/weir/platform/record/recordmeta"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // Name is the name of the connector in job graphs.

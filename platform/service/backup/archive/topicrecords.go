@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/weirstream/weir/platform/store/topicarchive"
+	"github.com/weirstream/weir/platform/topics/topicarchive"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

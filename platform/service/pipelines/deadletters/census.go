@@ -9,9 +9,9 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/runtime/omissions"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

@@ -8,9 +8,9 @@ import (
 	nats_js "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/migrate"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/store/jsdomain"
+	"github.com/weirstream/weir/platform/topics/jetstream"
+	"github.com/weirstream/weir/platform/topics/jsdomain"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

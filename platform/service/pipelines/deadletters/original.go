@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // sourceMessage is a message from which dead letters came, with its records by row.

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/topic"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // keyedTable is an operator in which a record replaces the earlier record with its key.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
