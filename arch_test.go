@@ -40,7 +40,7 @@ var layers = []string{
 
 	"platform/store/blob", "platform/store/objects", "platform/topics/topicarchive", "platform/topics/natslimits", "platform/topics/jsdomain", "platform/store/state", "platform/store/snapshot", "platform/store/lsm", "platform/store/state/disk", "platform/store/state/auto", "platform/store/state/backends", "platform/store/state/lazy", "platform/store/modules", "platform/topics/embednats", "platform/topics/checkpointlog",
 
-	"platform/record/int128", "platform/record/exactsum", "platform/record/sqltype", "platform/record/sqlvalue", "platform/record/packed", "platform/record/valuerange", "platform/record/batch", "platform/record/timeprecision", "platform/record/javaregexp", "platform/record/collation", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/format", "platform/record/connector", "platform/record/statefun",
+	"platform/record/int128", "platform/record/exactsum", "platform/record/sqltype", "platform/record/sqlvalue", "platform/record/packed", "platform/record/valuerange", "platform/record/batch", "platform/record/timeprecision", "platform/record/javaregexp", "platform/record/collation", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/format", "platform/record/connector", "platform/connectors/shared/statefun",
 
 	"platform/engine/operator", "platform/engine/runtime", "platform/engine/worker",
 
@@ -149,10 +149,10 @@ func TestPureCoresImportNoOneElse(t *testing.T) {
 // seconds are folders that need an engine for something that has nothing to do with its owner's work.
 var seconds = map[string][]string{
 	"github.com/aws/aws-sdk-go-v2": {"platform/record/connector/kinesis"},                                     // the Kinesis client
-	"github.com/twmb/franz-go":     {"platform/record/connector/registry"},                                    // its schema registry client
+	"github.com/twmb/franz-go":     {"platform/connectors/shared/registry"},                                   // its schema registry client
 	"github.com/evanw/esbuild":     {"platform/plan/sql/inline"},                                              // its JavaScript parser
 	"go.yaml.in/yaml/v3":           {"platform/plan/statefunfile", "platform/access/cli", "platform/migrate"}, // files with flags, and stored files
-	"golang.org/x/oauth2":          {"platform/access/signin", "platform/record/connector/oauth"},             // sign-in, and client credentials
+	"golang.org/x/oauth2":          {"platform/access/signin", "platform/connectors/shared/oauth"},            // sign-in, and client credentials
 }
 
 func TestOneFolderOwnsEachEngine(t *testing.T) {

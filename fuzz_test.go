@@ -19,19 +19,19 @@ var decoderName = regexp.MustCompile(`^(Decode|Parse|Unmarshal|Unpack|Read)[A-Z]
 // fuzzedThrough lists the decoders that no fuzz target in their package references. Each maps to the target that calls
 // it indirectly, or to the reason why it requires none.
 var fuzzedThrough = map[string]string{
-	"abi/frame.DecodeInto":                              "abi/frame.FuzzDecodeBlock",
-	"abi/frame.ReadContainer":                           "abi/frame.FuzzCall",
-	"abi/frame.ReadStoredHeader":                        "abi/frame.FuzzStored",
-	"platform/engine/runtime/functiontest.Decode":       "only tests have it",
-	"platform/record/connector/rowbuffer.DecodeChanges": "it only copies the result of frame.DecodeStored, which has a fuzz target",
-	"platform/record/format/parquet.Decode":             "it only passes its input to the library's decompressor",
-	"platform/record/statefun/wire.ReadRecord":          "platform/record/statefun/wire.FuzzRecords",
-	"platform/service/views.ReadAt":                     "it fills its argument, and decodes nothing",
-	"platform/store/state.ParsePaneSub":                 "segments have checksums, and it reads a number of fixed width",
-	"platform/store/state.ParseTimerSub":                "segments have checksums, and it reads three numbers of fixed width",
-	"sdk/go/internal/record.Decode":                     "sdk/go/weirtest.FuzzStateRow",
-	"sdk/go/internal/record.DecodeValue":                "sdk/go/weirtest.FuzzStateRow",
-	"sdk/go/internal/wire.Parse":                        "sdk/go/weirtest.FuzzCall",
+	"abi/frame.DecodeInto":                                "abi/frame.FuzzDecodeBlock",
+	"abi/frame.ReadContainer":                             "abi/frame.FuzzCall",
+	"abi/frame.ReadStoredHeader":                          "abi/frame.FuzzStored",
+	"platform/engine/runtime/functiontest.Decode":         "only tests have it",
+	"platform/connectors/shared/rowbuffer.DecodeChanges":  "it only copies the result of frame.DecodeStored, which has a fuzz target",
+	"platform/record/format/parquet.Decode":               "it only passes its input to the library's decompressor",
+	"platform/connectors/shared/statefun/wire.ReadRecord": "platform/connectors/shared/statefun/wire.FuzzRecords",
+	"platform/service/views.ReadAt":                       "it fills its argument, and decodes nothing",
+	"platform/store/state.ParsePaneSub":                   "segments have checksums, and it reads a number of fixed width",
+	"platform/store/state.ParseTimerSub":                  "segments have checksums, and it reads three numbers of fixed width",
+	"sdk/go/internal/record.Decode":                       "sdk/go/weirtest.FuzzStateRow",
+	"sdk/go/internal/record.DecodeValue":                  "sdk/go/weirtest.FuzzStateRow",
+	"sdk/go/internal/wire.Parse":                          "sdk/go/weirtest.FuzzCall",
 }
 
 // target matches the name of a fuzz target with its package.

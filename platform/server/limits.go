@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/allowlist"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/allowlist"
 )
 
 // reachKept is how long a worker caches the namespace limits that it received from the controllers.

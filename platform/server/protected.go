@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/base/kerberos"
-	"github.com/weirstream/weir/platform/record/connector/allowlist"
+	"github.com/weirstream/weir/platform/connectors/shared/allowlist"
 )
 
 // authenticated reports whether this process belongs to a cluster that requires tokens. A worker's own port may be

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/oauth/oauthtest"
+	"github.com/weirstream/weir/platform/connectors/shared/oauth/oauthtest"
 )
 
 func TestAModelAuthenticatesWithOAuth(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/platform/base/duration"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 func (r *reader) endpoints(n *yaml.Node) (all []pipelinespec.Endpoint) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 func TestEndpointFields(t *testing.T) {

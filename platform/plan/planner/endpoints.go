@@ -6,11 +6,11 @@ import (
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/union"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 // awaitingScalar is a scalar function whose endpoints resolveEndpoints fills in.

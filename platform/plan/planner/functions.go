@@ -10,6 +10,8 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
+	httpendpoint "github.com/weirstream/weir/platform/connectors/shared/endpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/fetch"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/ingress"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
@@ -17,9 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	httpendpoint "github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

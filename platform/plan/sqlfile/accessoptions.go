@@ -3,7 +3,7 @@ package sqlfile
 import (
 	"strings"
 
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 )
 
 // oauthPrefix starts the names of the OAuth options, which can reference secrets.

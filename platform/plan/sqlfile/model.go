@@ -11,12 +11,12 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 

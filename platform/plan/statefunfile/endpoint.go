@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 )
 
 // StateFun's two clients, which differ in what they wait for. A v1 endpoint has

@@ -12,10 +12,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	registryclient "github.com/weirstream/weir/platform/connectors/shared/registry"
+	"github.com/weirstream/weir/platform/connectors/shared/registry/registrytest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
-	registryclient "github.com/weirstream/weir/platform/record/connector/registry"
-	"github.com/weirstream/weir/platform/record/connector/registry/registrytest"
 	"github.com/weirstream/weir/platform/record/format"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/avro"
 
+	"github.com/weirstream/weir/platform/connectors/shared/registry/registrytest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
-	"github.com/weirstream/weir/platform/record/connector/registry/registrytest"
 	"github.com/weirstream/weir/platform/record/format"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )

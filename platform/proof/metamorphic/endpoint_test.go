@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/wasmhost"

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/mirrortarget"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
-	"github.com/weirstream/weir/platform/record/connector/mirrortarget"
 )
 
 var orders, items = table("orders", "1 id int32", "2 v utf8?"), table("items", "3 id int32", "4 v float64?")

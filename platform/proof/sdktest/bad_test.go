@@ -14,9 +14,9 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 )
 
 // field writes one of a protobuf message, by hand.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
-	"github.com/weirstream/weir/platform/record/statefun/wire"
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/wire"
 )
 
 // host is the smallest one that there can be: it keeps states and applies replies,

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/statefun/wire"
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/wire"
 )
 
 // What all four SDKs answer to the second and third message of greeter a, "x" and

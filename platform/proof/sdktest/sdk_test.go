@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 )
 
 // text is a StateFun string of fewer than 128 bytes.

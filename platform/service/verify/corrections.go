@@ -3,7 +3,7 @@ package verify
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 )
 
 // corrections is a bounded list.

@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/base/panics"
+	"github.com/weirstream/weir/platform/connectors/shared/rowbuffer"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/plan/physical"
-	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )

@@ -7,9 +7,9 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/connectors/shared/rowbuffer"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 )
 
 // An at-least-once sink can write a result that no checkpoint contains. Recovery does not necessarily produce that

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
-	"github.com/weirstream/weir/platform/record/connector/readahead"
 )
 
 func TestTheFetchesOfAllSplitsFitIntoTheBudget(t *testing.T) {

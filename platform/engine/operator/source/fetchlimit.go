@@ -4,8 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
-	"github.com/weirstream/weir/platform/record/connector/readahead"
 )
 
 // maxQueuedWhileLimited is how many fetches a reader runs ahead while their size is limited. The limit can still fall.

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/projection"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/projection"
 )
 
 // A retraction check compares all declared columns, although a query can use fewer. An invalid value in the others must not cost

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/connectors/shared/projection"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/projection"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/csv"

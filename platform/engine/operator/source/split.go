@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/panics"
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/store/snapshot"

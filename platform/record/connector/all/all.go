@@ -13,8 +13,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/allowlist"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/blackhole"
 	"github.com/weirstream/weir/platform/record/connector/datagen"
 	"github.com/weirstream/weir/platform/record/connector/elastic"

@@ -3,8 +3,8 @@ package all
 import (
 	"context"
 
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 // Endpoints returns the environment of endpoint clients, which have the same limits and secrets as connectors.

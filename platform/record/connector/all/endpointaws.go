@@ -11,8 +11,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/store/blob/awsconfig"
 )
 

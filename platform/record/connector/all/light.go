@@ -6,8 +6,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 // leftOut contains the names of the connectors of package heavy.

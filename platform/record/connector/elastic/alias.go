@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 var singleIndexField = connector.Field{Name: "single_index", Type: connector.Flag, Role: connector.RoleTuning, Safeguard: true,

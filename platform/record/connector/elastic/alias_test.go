@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 )
 
 // The test server has no security plugin, so a mock denies access to the aliases. Its only index is "orders".

@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 )
 

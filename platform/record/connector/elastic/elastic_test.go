@@ -18,10 +18,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/elastic/elastictest"
 )
 

@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/gzip"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 

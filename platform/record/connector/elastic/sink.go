@@ -11,8 +11,8 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 )
 

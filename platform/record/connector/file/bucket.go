@@ -4,8 +4,8 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/shared/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 )
 
 // checkPlace validates the options against the location of the files.

@@ -16,10 +16,10 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/miniotest"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/miniotest"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/store/blob/bucket"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/platform/connectors/shared/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/format/textfile"
 )
 

@@ -6,8 +6,8 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/weirstream/weir/platform/connectors/shared/kerberosoptions"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/kerberosoptions"
 	"github.com/weirstream/weir/platform/store/blob/hdfs"
 )
 

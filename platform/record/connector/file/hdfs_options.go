@@ -3,8 +3,8 @@ package file
 import (
 	"slices"
 
+	"github.com/weirstream/weir/platform/connectors/shared/kerberosoptions"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/kerberosoptions"
 )
 
 const (

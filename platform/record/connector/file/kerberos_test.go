@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/kerberos/kdctest"
+	"github.com/weirstream/weir/platform/connectors/shared/allowlist"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/store/blob/hdfs"
 	"github.com/weirstream/weir/platform/store/blob/hdfs/hdfstest"
 )

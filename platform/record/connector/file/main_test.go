@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/miniotest"
+	"github.com/weirstream/weir/platform/connectors/shared/miniotest"
 )
 
 func TestMain(m *testing.M) {

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/miniotest"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/miniotest"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 )

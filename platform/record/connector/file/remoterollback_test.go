@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/miniotest"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/miniotest"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 )

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/miniotest"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/miniotest"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/connectors/shared/rowbuffer"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
-	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/oauth"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/oauth"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 

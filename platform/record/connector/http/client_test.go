@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/oauth/oauthtest"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/oauth/oauthtest"
 )
 
 // protectedAPI serves a handler with the issuer's certificate, and returns the options that reach it.

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/format"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 )
 
 func TestBlocksWithoutDataDoNotHoldBackEarlierEvents(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/auth/webhook"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
 )
 
 // Connector is the connector's registry entry.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/platform/base/memory"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
 )
 
 func TestAPolledResponseIsReserved(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging/messagetest"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 )
 
 func sourceOf(t *testing.T, options string) (connector.Source, error) {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/rowbuffer"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 )
 
 // deletedField is the additional last column of buffered upserts. It is 1 if the row deletes its key.

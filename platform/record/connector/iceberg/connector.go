@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/store/blob/awsconfig"
 	"github.com/weirstream/weir/platform/store/blob/bucket"

@@ -25,10 +25,10 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/miniotest"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/miniotest"
 	"github.com/weirstream/weir/platform/record/format"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/format/parquet"

@@ -7,9 +7,9 @@ import (
 
 	apache "github.com/apache/iceberg-go"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
 )
 
 // mirrorSnapshot returns a transaction with the same rows for each of the tables t0, t1 and so on.

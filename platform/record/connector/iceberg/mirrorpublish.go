@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/mirrortarget"
+	"github.com/weirstream/weir/platform/connectors/shared/rowbuffer"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
-	"github.com/weirstream/weir/platform/record/connector/mirrortarget"
-	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 )
 
 var (

@@ -14,7 +14,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/failpoint"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 )
 
 const (

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/rowbuffer"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
-	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 )
 
 // A step is one commit to a mirrored table: consecutive changes, or one other event. Its number, which consists of its

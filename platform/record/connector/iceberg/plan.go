@@ -9,9 +9,9 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/rowbuffer"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 	"github.com/weirstream/weir/platform/record/format/parquet"
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 )

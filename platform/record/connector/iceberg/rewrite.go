@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/rowbuffer"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/parquet"
 )

@@ -16,9 +16,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/miniotest"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/miniotest"
 )
 
 func TestASnapshotIsReadFromAnyPosition(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"github.com/apache/iceberg-go/catalog/rest"
 
 	"github.com/weirstream/weir/platform/base/panics"
+	"github.com/weirstream/weir/platform/connectors/shared/oauth"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/oauth"
 )
 
 const (

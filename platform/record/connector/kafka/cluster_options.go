@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	"github.com/weirstream/weir/platform/connectors/shared/bucketoptions"
+	"github.com/weirstream/weir/platform/connectors/shared/kerberosoptions"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
-	"github.com/weirstream/weir/platform/record/connector/kerberosoptions"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 

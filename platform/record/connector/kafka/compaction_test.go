@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/registry/registrytest"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/registry/registrytest"
 	"github.com/weirstream/weir/platform/record/format"
 )
 

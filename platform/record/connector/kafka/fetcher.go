@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/memory"
-	"github.com/weirstream/weir/platform/record/connector/readahead"
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 )
 
 // fetcher fetches the open partitions from the brokers and passes the raw data to their readers. It pauses a partition whose reader is

@@ -10,8 +10,8 @@ import (
 	gssapi "github.com/twmb/franz-go/pkg/sasl/kerberos"
 
 	"github.com/weirstream/weir/platform/base/kerberos"
+	"github.com/weirstream/weir/platform/connectors/shared/kerberosoptions"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/kerberosoptions"
 )
 
 const serviceNameOption = "kerberos_service_name"

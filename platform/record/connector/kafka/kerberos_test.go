@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/platform/base/kerberos/kdctest"
+	"github.com/weirstream/weir/platform/connectors/shared/allowlist"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 )
 

@@ -20,10 +20,10 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/mirrortarget"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
-	"github.com/weirstream/weir/platform/record/connector/mirrortarget"
 )
 
 // Mirror writes the tables of a mirror to Kafka topics.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/projection"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/projection"
 	"github.com/weirstream/weir/platform/record/format"
 )
 

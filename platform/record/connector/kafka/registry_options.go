@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/registry"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
-	"github.com/weirstream/weir/platform/record/connector/registry"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/registry/registrytest"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
-	"github.com/weirstream/weir/platform/record/connector/registry/registrytest"
 	"github.com/weirstream/weir/platform/record/format"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	clientoauth "github.com/weirstream/weir/platform/record/connector/oauth"
+	clientoauth "github.com/weirstream/weir/platform/connectors/shared/oauth"
 	"github.com/weirstream/weir/platform/store/blob/awsconfig"
 )
 

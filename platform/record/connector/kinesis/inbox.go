@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
-	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/format"
 )
 

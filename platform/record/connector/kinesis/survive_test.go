@@ -5,10 +5,10 @@ import (
 	"io"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging/messagetest"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/kinesis/kinesistest"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
-	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 )
 
 func TestStreamToStreamPipelineSurvivesCrashesAndOutages(t *testing.T) {

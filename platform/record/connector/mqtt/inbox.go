@@ -10,9 +10,9 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 	"github.com/eclipse/paho.golang/paho/session/state"
 
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
-	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/format"
 )
 

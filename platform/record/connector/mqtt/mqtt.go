@@ -5,8 +5,8 @@ package mqtt
 import (
 	"slices"
 
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/eclipse/paho.golang/paho/session"
 	"github.com/eclipse/paho.golang/paho/session/state"
 
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
 )
 
 // publishOverhead is the most that a PUBLISH packet adds to its topic name and payload: the fixed header, the length of

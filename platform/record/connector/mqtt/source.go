@@ -15,9 +15,9 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
 )
 
 const (

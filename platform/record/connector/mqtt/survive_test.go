@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging/messagetest"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 )
 
 func TestTopicToTopicPipelineSurvivesCrashesAndOutages(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/cdc"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/cdc"
-	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 

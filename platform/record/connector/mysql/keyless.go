@@ -3,8 +3,8 @@ package mysql
 import (
 	"context"
 
+	"github.com/weirstream/weir/platform/connectors/shared/cdc"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/cdc"
 )
 
 func (r *tableReader) keyless() bool { return len(r.cfg.Key) == 0 }

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/cdc"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/cdc"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // logReader reads the snapshots of its tables, and then their changes through one binlog connection. The binlog is read from

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // questionKeys is the number of keys per query. Each key has its own SELECT, so that the server uses an index regardless of the column's

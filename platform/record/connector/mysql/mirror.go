@@ -1,8 +1,8 @@
 package mysql
 
 import (
+	"github.com/weirstream/weir/platform/connectors/shared/mirrorsink"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
 
 // Mirror registers the mysql-mirror source and sink.

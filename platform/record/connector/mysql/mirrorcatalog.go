@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/lazyregexp"
-	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
+	"github.com/weirstream/weir/platform/connectors/shared/mirrorsink"
 )
 
 // ownerComment precedes the identity in the comment of a created table. The server has no table ID that survives ALTER TABLE

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/mirrorsink"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
 
 var mirrorDialect = mirrorsink.Dialect{

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/mirrorsink/mirrorsinktest"
+	"github.com/weirstream/weir/platform/connectors/shared/mirrorsink/mirrorsinktest"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
 

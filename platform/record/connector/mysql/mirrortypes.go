@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/mirrorsink"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
-	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
 
 // typeSyntax matches column types, but nothing that could extend a statement.

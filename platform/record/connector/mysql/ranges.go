@@ -3,7 +3,7 @@ package mysql
 import (
 	"slices"
 
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/valuerange"
 )
 

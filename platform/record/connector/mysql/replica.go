@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // Unless log_replica_updates is ON, a replica omits the changes that it replicates from its own binlog. It is OFF by default in

@@ -3,7 +3,7 @@ package mysql
 import (
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
+	"github.com/weirstream/weir/platform/connectors/shared/cdc"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/cdc"
 )
 
 // By default the binlog identifies columns only by their order, and ENUM labels only by their number. The

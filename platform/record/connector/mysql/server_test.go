@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 )
 
 func TestASilentServerIsProbablyNotMySQL(t *testing.T) {

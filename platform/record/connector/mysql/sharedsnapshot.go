@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // MySQL cannot export a snapshot, so the scans of a query share one transaction, and take turns on its connection. A scan

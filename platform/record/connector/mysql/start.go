@@ -8,9 +8,9 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/shared/cdc"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/cdc"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // open continues at the positions of the tables that have one, or else finds the first position.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // Limits of a statement.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 )
 
 // writtenKey returns the literal for a key that the sink has written. Unlike a lookup key, a string is converted as it was

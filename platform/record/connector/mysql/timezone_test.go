@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )

@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 )
 
 func (f *fixture) bucket(cfg jetstream.KeyValueConfig) (jetstream.KeyValue, connector.Values, connector.Source) {

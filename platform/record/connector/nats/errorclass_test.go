@@ -8,10 +8,10 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging/messagetest"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 )
 
 // serveStream starts a server with one stream.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/weirstream/weir/platform/record/connector/readahead"
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 )
 
 // inbox reserves the messages that wait in a client's subscription. The client library buffers them while the task is

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/readahead"
 )
 
 func TestUnreadMessagesOfASubjectAreReservedAndLimited(t *testing.T) {

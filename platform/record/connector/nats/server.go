@@ -13,9 +13,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/readahead"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/topics/jsdomain"
 )

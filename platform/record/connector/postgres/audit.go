@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // useTable checks that the WAL reports the changes of a table, and plans how its rows are read.

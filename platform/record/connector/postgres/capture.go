@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/cdc"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/cdc"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
 )
 
 // Start selects where a source without a position starts.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/record/connector/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 )
 
 // check is a comparison of the catalog with the positions of some tables. It refers to no state of the reader, so that it can

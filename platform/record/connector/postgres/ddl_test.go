@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 )
 
 func TestIncompatibleDDLIsNamed(t *testing.T) {

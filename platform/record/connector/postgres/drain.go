@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 )
 
 // The functions in this file read a draining table, which the catalog no longer describes; see cdc.Table.Draining.

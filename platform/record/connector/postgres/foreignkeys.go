@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // foreignKeysOf is the JSON list of the database.ForeignKey values of table c in schema n. It includes the foreign keys that

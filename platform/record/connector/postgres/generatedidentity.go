@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 )
 
 // From version 18 on, PostgreSQL rejects every UPDATE and DELETE of a published table whose replica identity has a generated column

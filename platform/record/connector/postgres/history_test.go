@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 )
 
 func TestADivergedWALStopsTheSource(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 

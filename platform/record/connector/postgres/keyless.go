@@ -11,9 +11,9 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/connectors/shared/cdc"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/cdc"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // visibleXIDs is a snapshot of the database. A value is never modified.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/weirstream/weir/platform/record/connector/cdc"
+	"github.com/weirstream/weir/platform/connectors/shared/cdc"
 )
 
 const (

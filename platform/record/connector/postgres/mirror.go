@@ -1,8 +1,8 @@
 package postgres
 
 import (
+	"github.com/weirstream/weir/platform/connectors/shared/mirrorsink"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/mirrorsink"
 )
 
 // Mirror registers the postgres-mirror source and sink.

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/base/lazyregexp"
-	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 )
 
 // The expressions in this file describe table c, and take no locks.

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/mirrorsink/mirrorsinktest"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
-	"github.com/weirstream/weir/platform/record/connector/mirrorsink/mirrorsinktest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 

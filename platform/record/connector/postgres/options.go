@@ -3,8 +3,8 @@ package postgres
 import (
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 var address = database.URL{Example: "postgres://db.example.com:5432/shop", Also: []string{"postgresql"}, Doc: "Flink's jdbc:postgresql://… form is also accepted."}

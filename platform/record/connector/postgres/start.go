@@ -9,9 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/weirstream/weir/platform/connectors/shared/cdc"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/cdc"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // open continues at the positions of the tables that have one, or else creates the slot.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 

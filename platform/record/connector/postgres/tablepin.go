@@ -4,7 +4,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 )
 
 // tablePin keeps a sink on the table that its unqualified name first referred to. The search path can later find a table of

@@ -9,7 +9,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/weirstream/weir/platform/record/connector/readahead"
+	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/connector/rabbitmq/rabbitmqtest"
 )
 

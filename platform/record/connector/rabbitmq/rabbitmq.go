@@ -17,9 +17,9 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 

@@ -12,11 +12,11 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging"
+	"github.com/weirstream/weir/platform/connectors/shared/messaging/messagetest"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/messaging"
-	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 	"github.com/weirstream/weir/platform/record/connector/rabbitmq/rabbitmqtest"
 )
 

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/redis/redistest"
 )
 

@@ -9,9 +9,9 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // SinkConfig configures a sink that writes either a stream or one hash per key.

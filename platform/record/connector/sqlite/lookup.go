@@ -9,8 +9,8 @@ import (
 	"github.com/ncruces/go-sqlite3"
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // NewLookup returns a lookup by key columns, which need not be unique.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // SinkConfig configures a sink.

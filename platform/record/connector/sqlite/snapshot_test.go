@@ -4,8 +4,8 @@ import (
 	"os"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 )
 
 func TestSplitsShareASnapshot(t *testing.T) {

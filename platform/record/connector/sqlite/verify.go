@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/connectors/shared/database"
 )
 
 // ForbidCreation implements database.SnapshotReader.

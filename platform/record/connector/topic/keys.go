@@ -6,9 +6,9 @@ import (
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/projection"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
-	"github.com/weirstream/weir/platform/record/connector/projection"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/recordmeta"
 	"github.com/weirstream/weir/platform/topics/jetstream"

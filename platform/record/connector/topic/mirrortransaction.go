@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/platform/connectors/shared/mirrortarget"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/mirrortarget"
 	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 

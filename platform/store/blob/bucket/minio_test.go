@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/miniotest"
+	"github.com/weirstream/weir/platform/connectors/shared/miniotest"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/blobtest"
 )

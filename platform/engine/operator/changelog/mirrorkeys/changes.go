@@ -6,8 +6,8 @@ import (
 	"encoding/hex"
 	"strconv"
 
+	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/mirror"
 	"github.com/weirstream/weir/platform/record/packed"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/engine/operator/support/rowqueue"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 // Kind identifies the operator in job graphs.

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/engine/operator/support/rowqueue"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/packed"
 )
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 func TestErrorsThatNoRowCausesFailTheJob(t *testing.T) {

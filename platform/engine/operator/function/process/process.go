@@ -20,8 +20,8 @@ import (
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/wasmhost"
 )
 

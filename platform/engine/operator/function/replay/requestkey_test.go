@@ -3,7 +3,7 @@ package replay
 import (
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 )
 
 func TestARequestKeyDependsOnTheTargetButNotOnTheContent(t *testing.T) {

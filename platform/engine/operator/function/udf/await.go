@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
 )

@@ -17,12 +17,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
 )

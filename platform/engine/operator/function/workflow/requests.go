@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/function/replay"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 // The contents of requests are in keyed state, and each takes about 200 bytes of memory while it is in a queue.

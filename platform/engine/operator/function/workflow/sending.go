@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 )
 
 // advance delivers the responses that have arrived, sends the requests that can be sent, and updates the backpressure.

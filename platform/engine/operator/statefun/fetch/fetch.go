@@ -12,10 +12,10 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/platform/base/trace"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/snapshot"

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/allowlist"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/allowlist"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 )
 
 func TestThePipelineCannotAllowAHostThatTheNamespaceDenies(t *testing.T) {

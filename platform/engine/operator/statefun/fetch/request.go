@@ -20,9 +20,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/weirstream/weir/platform/base/trace"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/functions"
 )
 

@@ -6,11 +6,11 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/support/async"
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 )
 
 // place is a function endpoint, or a module that contains the functions, with the addresses that are waiting to send a

@@ -12,9 +12,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/weirstream/weir/platform/base/trace"
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/wire"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
-	"github.com/weirstream/weir/platform/record/statefun/wire"
 	"github.com/weirstream/weir/platform/store/state"
 )
 

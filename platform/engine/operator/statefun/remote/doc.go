@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 )
 
 // tellEvery is how often a server's failures are logged while their kind is the same.

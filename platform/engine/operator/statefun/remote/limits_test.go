@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/shared/allowlist"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
+	functionendpoint "github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/allowlist"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
-	functionendpoint "github.com/weirstream/weir/platform/record/statefun/endpoint"
 )
 
 func TestARemoteFunctionObeysTheHostsOfItsNamespace(t *testing.T) {

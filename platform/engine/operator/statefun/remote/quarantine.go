@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/record/statefun/endpoint"
 	"github.com/weirstream/weir/platform/store/state"
 )
 

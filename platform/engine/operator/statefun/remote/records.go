@@ -5,9 +5,9 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/wire"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/record/statefun/wire"
 )
 
 // ErrDamaged says that what an address keeps cannot be read.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/trace"
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/wire"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/dispatch"
@@ -16,7 +17,6 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/record/statefun/wire"
 	"github.com/weirstream/weir/platform/store/state"
 )
 

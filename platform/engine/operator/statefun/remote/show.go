@@ -4,8 +4,8 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/wire"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/record/statefun/wire"
 )
 
 // PlaceOf returns where an operator's configuration runs the functions of a type, or of a pattern as it is configured:

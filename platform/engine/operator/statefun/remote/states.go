@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/wire"
 	"github.com/weirstream/weir/platform/record/functions"
-	"github.com/weirstream/weir/platform/record/statefun/wire"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 )

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/weirstream/weir/platform/record/statefun/wire"
+	"github.com/weirstream/weir/platform/connectors/shared/statefun/wire"
 	"github.com/weirstream/weir/platform/store/state"
 )
 

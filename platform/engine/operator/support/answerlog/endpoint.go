@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 )
 
 // Replayer decodes the recorded answer to a call into answer, and reports whether there is one. Target describes the

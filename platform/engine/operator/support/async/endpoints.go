@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
 // Endpoints holds the endpoint clients of one operator. Their failures and warnings appear in the operator's status.
