@@ -80,19 +80,19 @@ var owners = map[string]string{
 	"github.com/colinmarc/hdfs/v2":        "platform/store/blob/hdfs",
 	"github.com/jcmturner/gokrb5/v8":      "platform/base/kerberos",
 	"github.com/minio/minio-go/v7":        "platform/store/blob/bucket",
-	"github.com/twmb/franz-go":            "platform/record/connector/kafka",
+	"github.com/twmb/franz-go":            "platform/connectors/kafka",
 	"github.com/parquet-go/parquet-go":    "platform/record/format/parquet",
 	"github.com/santhosh-tekuri":          "platform/record/format/jsonschema",
-	"github.com/twmb/avro":                "platform/record/connector/iceberg",
-	"github.com/apache/iceberg-go":        "platform/record/connector/iceberg",
+	"github.com/twmb/avro":                "platform/connectors/iceberg",
+	"github.com/apache/iceberg-go":        "platform/connectors/iceberg",
 	"github.com/jackc/pgx/v5/pgtype":      "platform/access/pgwire",
-	"github.com/jackc/pgx/v5/pgconn":      "platform/record/connector/postgres",
-	"github.com/go-mysql-org/go-mysql":    "platform/record/connector/mysql",
-	"github.com/go-sql-driver/mysql":      "platform/record/connector/mysql",
-	"github.com/ncruces/go-sqlite3":       "platform/record/connector/sqlite",
-	"github.com/rabbitmq/amqp091-go":      "platform/record/connector/rabbitmq",
-	"github.com/redis/go-redis/v9":        "platform/record/connector/redis",
-	"github.com/eclipse/paho.golang":      "platform/record/connector/mqtt",
+	"github.com/jackc/pgx/v5/pgconn":      "platform/connectors/postgres",
+	"github.com/go-mysql-org/go-mysql":    "platform/connectors/mysql",
+	"github.com/go-sql-driver/mysql":      "platform/connectors/mysql",
+	"github.com/ncruces/go-sqlite3":       "platform/connectors/sqlite",
+	"github.com/rabbitmq/amqp091-go":      "platform/connectors/rabbitmq",
+	"github.com/redis/go-redis/v9":        "platform/connectors/redis",
+	"github.com/eclipse/paho.golang":      "platform/connectors/mqtt",
 	"golang.org/x/oauth2":                 "platform/store/blob/bucket",
 	"github.com/coreos/go-oidc/v3":        "platform/access/signin",
 	"github.com/evanw/esbuild":            "platform/access/modulefile",
@@ -148,7 +148,7 @@ func TestPureCoresImportNoOneElse(t *testing.T) {
 
 // seconds are folders that need an engine for something that has nothing to do with its owner's work.
 var seconds = map[string][]string{
-	"github.com/aws/aws-sdk-go-v2": {"platform/record/connector/kinesis"},                                     // the Kinesis client
+	"github.com/aws/aws-sdk-go-v2": {"platform/connectors/kinesis"},                                           // the Kinesis client
 	"github.com/twmb/franz-go":     {"platform/connectors/shared/registry"},                                   // its schema registry client
 	"github.com/evanw/esbuild":     {"platform/plan/sql/inline"},                                              // its JavaScript parser
 	"go.yaml.in/yaml/v3":           {"platform/plan/statefunfile", "platform/access/cli", "platform/migrate"}, // files with flags, and stored files

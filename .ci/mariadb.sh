@@ -10,5 +10,5 @@ if ! [ -e "$root/installed" ]; then
     touch "$root/installed"
 fi
 chroot "$root" mariadbd --version
-CGO_ENABLED=0 go test -c -o "$root/mysql.test" ./platform/record/connector/mysql
+CGO_ENABLED=0 go test -c -o "$root/mysql.test" ./platform/connectors/mysql
 CI=1 TMPDIR=/tmp chroot "$root" /mysql.test -test.timeout 20m -test.skip AgainstMySQL "$@"

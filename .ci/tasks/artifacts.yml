@@ -89,7 +89,7 @@ tasks:
   docs:
     desc: Regenerate the CLI, connector and SQL function references, and the benchmark chart
     cmds:
-      - go test -count 1 -run 'IsCurrent|AreCurrent|IsUpToDate' . ./platform/record/connector/all ./platform/plan/sql/scalar -args -rewrite
+      - go test -count 1 -run 'IsCurrent|AreCurrent|IsUpToDate' . ./platform/connectors/all ./platform/plan/sql/scalar -args -rewrite
 
   docs:screenshots:
     desc: Regenerate the console screenshots in docs/images (needs Node.js and Chromium)

@@ -32,7 +32,7 @@ tasks:
   check:generated:
     desc: Check that generated code, archives and reference pages are current, and the imports and links
     cmds:
-      - go test -vet=off . ./abi/abigen ./platform/api/generate ./platform/access/cli/sdkbundle ./platform/record/connector/all
+      - go test -vet=off . ./abi/abigen ./platform/api/generate ./platform/access/cli/sdkbundle ./platform/connectors/all
       - go test -vet=off -run 'FunctionsPageIsCurrent|EmbeddedExampleIsCurrent' ./platform/plan/sql/scalar ./platform/access/demo
 
   check:console:

@@ -80,20 +80,20 @@ tasks:
     env: {WEIR_TEST_SIZE: full}
     cmds:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -run 'WholeTransactions|RandomDDL|QuietSource' -args -cdc-full -cdc-seed {{.SEED | default 1}}
-      - go test ./platform/record/connector/mysql -count 1 -timeout 0 -run GeneratedFailovers -args -histories 200
+      - go test ./platform/connectors/mysql -count 1 -timeout 0 -run GeneratedFailovers -args -histories 200
 
   test:postgres:
     desc: Test the PostgreSQL connector through PgBouncer and a failover (requires pgbouncer and micromamba)
     env: {WEIR_POSTGRES17: '{{.WEIR_POSTGRES17 | default "/tmp/weir-postgres17/bin"}}'} # the user postgres must be able to read it
     cmds:
       - test -x "$WEIR_POSTGRES17/initdb" || micromamba create --yes --quiet --prefix "$(dirname "$WEIR_POSTGRES17")" --channel conda-forge postgresql=17
-      - go test ./platform/record/connector/postgres -count 1 -v -run 'PgBouncer|AfterAFailover'
+      - go test ./platform/connectors/postgres -count 1 -v -run 'PgBouncer|AfterAFailover'
 
   # CI tests the other end of each range: PostgreSQL 15, MySQL 8.4, MariaDB 10.11 and the embedded NATS.
   test:versions:
     desc: Test the oldest and the newest supported version of each server (requires root, micromamba and debootstrap)
     cmds:
-      - go test ./platform/record/connector/postgres ./platform/record/connector/mysql ./platform/record/connector/nats -count 1
+      - go test ./platform/connectors/postgres ./platform/connectors/mysql ./platform/connectors/nats -count 1
       - task: test:postgres:versions
       - task: test:mysql:versions
       - task: test:mariadb:versions
@@ -104,7 +104,7 @@ tasks:
     vars: {PREFIX: /tmp/weir-postgres18} # the user postgres must be able to read it
     cmds:
       - test -x {{.PREFIX}}/bin/initdb || micromamba create --yes --quiet --prefix {{.PREFIX}} --channel conda-forge postgresql=18
-      - PATH={{.PREFIX}}/bin:$PATH go test ./platform/record/connector/postgres -count 1
+      - PATH={{.PREFIX}}/bin:$PATH go test ./platform/connectors/postgres -count 1
 
   test:mysql:versions:
     desc: Test the MySQL connectors with the newest supported version (requires micromamba)
@@ -112,7 +112,7 @@ tasks:
     env: {WEIR_MYSQLD: '{{.PREFIX}}/bin/mysqld', WEIR_MYSQLD_FLAGS: --gtid-mode=ON --enforce-gtid-consistency=ON}
     cmds:
       - test -x {{.PREFIX}}/bin/mysqld || micromamba create --yes --quiet --prefix {{.PREFIX}} --channel conda-forge mysql-server=9.6
-      - go test ./platform/record/connector/mysql -count 1
+      - go test ./platform/connectors/mysql -count 1
 
   test:mariadb:versions:
     desc: Test the MySQL connectors with MariaDB 11.8, the newest supported version (requires root and debootstrap)
@@ -123,7 +123,7 @@ tasks:
     desc: Test the NATS connectors and topics with their oldest supported server versions
     cmds:
       - GOBIN=/tmp/weir-nats2.14 go install github.com/nats-io/nats-server/v2@v2.14.0
-      - WEIR_TEST_NATS_SERVER=/tmp/weir-nats2.14/nats-server go test ./platform/record/connector/nats -count 1
+      - WEIR_TEST_NATS_SERVER=/tmp/weir-nats2.14/nats-server go test ./platform/connectors/nats -count 1
       - sh .ci/nats.sh v2.15.0 ./platform/topics/jetstream
 
   test:topologies:
@@ -136,13 +136,13 @@ tasks:
   test:kafka:restore:
     desc: Test that the Kafka sink detects a broker that was restored from older data (requires Java and Maven)
     cmds:
-      - go test ./platform/record/connector/kafka -count 1 -run TestARestoredBrokerIsDetected -args -restore-broker
+      - go test ./platform/connectors/kafka -count 1 -run TestARestoredBrokerIsDetected -args -restore-broker
 
   test:hdfs:
     desc: Test checkpoints and files against Hadoop's mini cluster (requires Java and Maven)
     env: {WEIR_TEST_HDFS: '1'}
     cmds:
-      - go test ./platform/store/blob/hdfs ./platform/record/connector/file ./platform/proof/e2e -p 1 -count 1 -run HDFS
+      - go test ./platform/store/blob/hdfs ./platform/connectors/file ./platform/proof/e2e -p 1 -count 1 -run HDFS
 
   test:yarn:
     desc: Test the YARN provider against Hadoop's mini cluster, with killed containers (requires Java and Maven)
@@ -154,7 +154,7 @@ tasks:
     desc: Test Kafka, HDFS and YARN against a KDC, with expiring tickets (requires Java, Maven, krb5-kdc and krb5-admin-server)
     env: {WEIR_TEST_KERBEROS: '1'}
     cmds:
-      - go test ./platform/base/kerberos ./platform/record/connector/kafka ./platform/record/connector/file ./platform/access/provision
+      - go test ./platform/base/kerberos ./platform/connectors/kafka ./platform/connectors/file ./platform/access/provision
         -p 1 -count 1 -run Kerberos
 
   test:reporters:

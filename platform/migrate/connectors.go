@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -16,7 +17,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // secretNamespace matches the start of a reference to a secret in a job graph.

@@ -3,7 +3,7 @@ package migrate
 import (
 	"strings"
 
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 )
 
 // renamedOptions maps the former names of connector options to their names.

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/heavy"
 	"github.com/weirstream/weir/platform/plan/frontend"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/heavy"
 )
 
 func init() { connectors.Include(heavy.Connectors) }

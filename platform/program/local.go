@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/access/nexmark"
 	"github.com/weirstream/weir/platform/access/runtimes"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/server"
 )
 

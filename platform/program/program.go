@@ -11,9 +11,9 @@ import (
 	_ "time/tzdata" // for images and small systems without a time zone database
 
 	"github.com/weirstream/weir/platform/access/cli"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/heavy"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/heavy"
 	"github.com/weirstream/weir/platform/store/state/custombackend"
 )
 

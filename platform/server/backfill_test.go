@@ -17,9 +17,9 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 // account is a row of the sources in these tests.

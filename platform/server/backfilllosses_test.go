@@ -10,7 +10,7 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 func TestABackfillWritesTheRowsThatAKeyedSinkRejected(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 // backfillSink is a destination for the columns k and v that can be read back.

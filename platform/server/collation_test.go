@@ -14,10 +14,10 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )

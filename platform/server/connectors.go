@@ -9,10 +9,10 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/wakeup"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/conntest"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/topics/jetstream"

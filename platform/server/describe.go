@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/base/auth"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

@@ -20,9 +20,9 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/connectors/shared/registry/registrytest"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/record/format"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 func TestACopyBetweenCatalogTablesIsExact(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/base/testparallel"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
-	"github.com/weirstream/weir/platform/record/connector/redis/redistest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/redis/redistest"
 )
 
 func TestMain(m *testing.M) {

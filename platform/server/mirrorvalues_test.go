@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
 )
 
 func TestAMySQLMirrorKeepsShapesInvalidEnumsAndJSONDecimals(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/backoff"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

@@ -22,8 +22,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf/udftest"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 )
 
 // shadowRig is a server whose shadow runs collect input until the test ends their wait.

@@ -14,7 +14,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 )
 
 // A new file or Kafka record is detected while the pipeline sleeps.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
 
 // The columns of the tables in checkWidening. The pipeline rounds only the values of r.

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/physical"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // secretPrefix starts the names of the environment variables from which local endpoints read their secrets.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -16,7 +17,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"

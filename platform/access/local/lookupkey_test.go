@@ -11,8 +11,8 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/weirstream/weir/platform/record/connector/elastic/elastictest"
-	"github.com/weirstream/weir/platform/record/connector/redis/redistest"
+	"github.com/weirstream/weir/platform/connectors/elastic/elastictest"
+	"github.com/weirstream/weir/platform/connectors/redis/redistest"
 )
 
 type price struct {

@@ -25,7 +25,7 @@ import (
 	texts "github.com/weirstream/weir/examples/06-nexmark"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/record/connector/nexmark"
+	"github.com/weirstream/weir/platform/connectors/nexmark"
 	"github.com/weirstream/weir/platform/server"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 // databases are connections to Weir and to PostgreSQL, which have the same table v.

@@ -1,9 +1,9 @@
 package pgwire_test
 
 import (
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/jdbc"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/jdbc"
 )
 
 func init() { connectors.Include([]connector.Connector{jdbc.Connector}) }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 // PostgreSQL rejects these arguments, so Flink's functions apply, as in release de01b096.

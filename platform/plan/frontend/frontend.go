@@ -9,13 +9,13 @@ import (
 	"unicode"
 
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator/recursive"
 	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // Topics provides the topics that SQL can use without CREATE TABLE. It can be nil.

@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 

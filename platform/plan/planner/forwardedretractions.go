@@ -3,11 +3,11 @@ package planner
 import (
 	"slices"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator/transform/calc"
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
 	"github.com/weirstream/weir/platform/engine/operator/transform/union"
 	"github.com/weirstream/weir/platform/engine/operator/transform/unnest"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )

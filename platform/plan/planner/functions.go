@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	httpendpoint "github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/connectors/shared/statefun/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/fetch"
@@ -18,7 +19,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/schema"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -19,7 +20,6 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/transform/project"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

@@ -1,9 +1,9 @@
 package planner
 
 import (
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/kafka"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/kafka"
 )
 
 func init() { connectors.Include([]connector.Connector{kafka.Connector}) }

@@ -10,7 +10,9 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
+	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
@@ -18,8 +20,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

@@ -2,9 +2,9 @@ package planner
 
 import (
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
-	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
 // mirror places the operator that turns the updates of a view source into a changelog of the declared columns.

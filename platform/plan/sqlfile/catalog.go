@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // perTableOptions cannot be set for a whole catalog.

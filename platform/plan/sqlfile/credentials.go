@@ -5,9 +5,9 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth/credential"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // PlainSecret returns the first option of a table, function, model or catalog that contains a literal credential

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 )
 
 // The examples on the connectors page are valid SQL.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/raftmeta/jobgraph"

@@ -11,13 +11,13 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/nearest"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/mirrorkeys"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // mirrorPlan is a validated CREATE DATABASE … AS DATABASE statement.

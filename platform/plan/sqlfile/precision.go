@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
-	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/record/sqlvalue"
 	"github.com/weirstream/weir/platform/record/timeprecision"

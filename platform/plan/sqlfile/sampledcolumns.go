@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/format/jsonsample"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )

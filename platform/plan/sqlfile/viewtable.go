@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
-	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
 // nullableKeyOption lets the primary key of a table that reads a view contain NULL, as the columns of GROUP BY can.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 )
 
 const (

@@ -12,16 +12,16 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/connectors/elastic/elastictest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/kinesis/kinesistest"
+	"github.com/weirstream/weir/platform/connectors/mqtt/mqtttest"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/rabbitmq/rabbitmqtest"
+	"github.com/weirstream/weir/platform/connectors/redis/redistest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
-	"github.com/weirstream/weir/platform/record/connector/elastic/elastictest"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
-	"github.com/weirstream/weir/platform/record/connector/kinesis/kinesistest"
-	"github.com/weirstream/weir/platform/record/connector/mqtt/mqtttest"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
-	"github.com/weirstream/weir/platform/record/connector/rabbitmq/rabbitmqtest"
-	"github.com/weirstream/weir/platform/record/connector/redis/redistest"
 )
 
 var nightlySeeds = flag.Int("seeds", 0, "run this many seeds at every boundary, including those whose servers are slow to start")

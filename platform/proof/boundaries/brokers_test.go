@@ -17,11 +17,11 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/kinesis/kinesistest"
+	"github.com/weirstream/weir/platform/connectors/mqtt/mqtttest"
+	"github.com/weirstream/weir/platform/connectors/rabbitmq/rabbitmqtest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
-	"github.com/weirstream/weir/platform/record/connector/kinesis/kinesistest"
-	"github.com/weirstream/weir/platform/record/connector/mqtt/mqtttest"
-	"github.com/weirstream/weir/platform/record/connector/rabbitmq/rabbitmqtest"
 	"github.com/weirstream/weir/platform/topics/embednats"
 	"github.com/weirstream/weir/platform/topics/jetstream"
 )

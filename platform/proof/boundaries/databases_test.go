@@ -15,10 +15,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/ncruces/go-sqlite3"
 
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
 // database is a connection through a database's own driver.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
 
 // The tests omit the types that the manual lists as unsupported in the binlog: spatial types and utf32.

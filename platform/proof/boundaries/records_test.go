@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 	"github.com/weirstream/weir/platform/connectors/shared/registry/registrytest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 )
 
 // record is a record of a topic, in the form of the HTTP API.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 

@@ -9,11 +9,11 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/weirstream/weir/platform/connectors/elastic/elastictest"
+	"github.com/weirstream/weir/platform/connectors/redis/redistest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/elastic/elastictest"
-	"github.com/weirstream/weir/platform/record/connector/redis/redistest"
 )
 
 // store is a new table, index or key range whose connector converts the values itself, with a client of its own.

@@ -9,11 +9,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 	"github.com/weirstream/weir/platform/connectors/shared/registry/registrytest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/jsonschema"
 )

@@ -12,8 +12,8 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/proof/e2e"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 )

@@ -19,9 +19,9 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/proof/e2e"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
 // release is a released program with modules that its SDK built. It is built once from the repository's history, and

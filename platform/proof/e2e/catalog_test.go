@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 const catalogSQL = `SET 'pipeline.name' = '%s'; SET 'parallelism.default' = '%d'; SET 'execution.checkpointing.interval' = '100 ms';

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 // cdcCopy is a server whose pipeline "copy" copies PostgreSQL tables with the columns id and v.

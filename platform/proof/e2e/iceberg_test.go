@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 )
 
 // The HAVING clause makes the query delete rows as well as update them.

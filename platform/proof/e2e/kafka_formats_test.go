@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 	"github.com/weirstream/weir/platform/connectors/shared/registry/registrytest"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 )
 
 const registrySQL = `SET 'execution.checkpointing.interval' = '200 ms';

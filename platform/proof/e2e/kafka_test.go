@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 )
 
 const kafkaSQL = `SET 'execution.checkpointing.interval' = '200 ms';

@@ -14,7 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 // cpuTime returns the user and system time of a process.

@@ -11,9 +11,9 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
 const mirrorSQL = "SET 'pipeline.name' = 'mirror'; CREATE CATALOG src WITH (%s); CREATE CATALOG dst WITH (%s); CREATE DATABASE dst.%s AS DATABASE src.%s INCLUDING ALL TABLES"

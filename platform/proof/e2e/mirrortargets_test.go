@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 )
 
 func TestASchemaIsMirroredToKafkaIcebergAndTopics(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 const postgresSQL = `SET 'execution.checkpointing.interval' = '200 ms';

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 )
 
 // A slot and its publication are dropped when a revision removes their source, and when the last savepoint

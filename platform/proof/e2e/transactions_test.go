@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
 var cdcFull = flag.Bool("cdc-full", false, "run the CDC tests at full size")

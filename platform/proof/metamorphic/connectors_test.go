@@ -13,10 +13,10 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"

@@ -1,8 +1,8 @@
 package optionedits
 
 import (
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/heavy"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/heavy"
 )
 
 func init() { connectors.Include(heavy.Connectors) }

@@ -13,8 +13,8 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 	"github.com/weirstream/weir/platform/plan/statefunfile"
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 	weir "github.com/weirstream/weir/platform/server"
 )
 

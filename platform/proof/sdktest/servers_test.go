@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 )
 
 // sdk is one of StateFun's, with a server of the same functions written with it.

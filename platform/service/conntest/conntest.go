@@ -14,6 +14,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/problem"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -21,7 +22,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

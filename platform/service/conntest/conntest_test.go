@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

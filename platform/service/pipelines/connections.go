@@ -1,8 +1,8 @@
 package pipelines
 
 import (
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

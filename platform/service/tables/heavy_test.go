@@ -1,11 +1,11 @@
 package tables_test
 
 import (
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/jdbc"
+	"github.com/weirstream/weir/platform/connectors/kafka"
+	"github.com/weirstream/weir/platform/connectors/postgres"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/jdbc"
-	"github.com/weirstream/weir/platform/record/connector/kafka"
-	"github.com/weirstream/weir/platform/record/connector/postgres"
 )
 
 func init() { connectors.Include([]connector.Connector{kafka.Connector, jdbc.Connector, postgres.CDC}) }

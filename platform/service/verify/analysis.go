@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -15,8 +17,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )

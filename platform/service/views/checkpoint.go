@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/store/snapshot"

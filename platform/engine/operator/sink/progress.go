@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"strconv"
 
+	topicconnector "github.com/weirstream/weir/platform/connectors/topic"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/support/deadletter"
-	topicconnector "github.com/weirstream/weir/platform/record/connector/topic"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )

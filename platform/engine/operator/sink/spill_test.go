@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/file"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/file"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // IsMirror reports whether the source captures all tables of a schema.

@@ -10,10 +10,10 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator/support/largerow"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"

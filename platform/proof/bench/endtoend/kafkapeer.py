@@ -12,7 +12,7 @@ from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 HERE = pathlib.Path(__file__).resolve().parent
-BROKER_POM = HERE.parents[2] / "record/connector/kafka/kafkatest/pom.xml"
+BROKER_POM = HERE.parents[2] / "connectors/kafka/kafkatest/pom.xml"
 FLINK = HERE / "flink"
 TIMEOUT_S = 120
 

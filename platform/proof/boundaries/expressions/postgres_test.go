@@ -13,9 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
-	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
 var seeds = flag.Int("seeds", 1, "the number of tables that are compared with PostgreSQL")

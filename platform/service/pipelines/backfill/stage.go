@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/blackhole"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -14,8 +16,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/blackhole"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/raftmeta/catalog"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 )

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 
 	"github.com/weirstream/weir/abi/schema"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
 // lookup is the external table of a lookup join. Lineage omits its options, because they do not invalidate any state.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/problem"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
 	"github.com/weirstream/weir/platform/store/snapshot"

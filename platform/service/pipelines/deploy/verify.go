@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/raftmeta/catalog"

@@ -1,9 +1,9 @@
 package resync
 
 import (
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/postgres"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/postgres"
 )
 
 func init() { connectors.Include([]connector.Connector{postgres.CDC}) }

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )

@@ -1,10 +1,10 @@
 package status
 
 import (
+	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/connectors/jdbc"
+	"github.com/weirstream/weir/platform/connectors/mysql"
 	"github.com/weirstream/weir/platform/record/connector"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/jdbc"
-	"github.com/weirstream/weir/platform/record/connector/mysql"
 )
 
 func init() { connectors.Include([]connector.Connector{jdbc.Connector, mysql.Connector}) }

@@ -8,11 +8,11 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
 // With restores at any point, and snapshots that are abandoned halfway, the mirror emits each change exactly once.
