@@ -52,7 +52,7 @@ var layers = []string{
 
 	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/workerjob", "platform/service/tables", "platform/service/definitions", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/workflows", "platform/service/gateway",
 
-	"platform/access/console", "platform/access/runtimes", "platform/access/modulefile", "platform/access/signin", "platform/access/provision", "platform/access/kubernetes", "platform/access/rpc", "platform/access/pgwire", "platform/access/cli", "platform/access/local",
+	"platform/protocol/console", "platform/access/runtimes", "platform/access/modulefile", "platform/protocol/signin", "platform/access/provision", "platform/access/kubernetes", "platform/protocol/rpc", "platform/protocol/pgwire", "platform/access/cli", "platform/access/local",
 
 	"platform/server", "platform/access/demo", "platform/access/nexmark", // which start a server, as a person would
 	"platform/program", "platform/cmd",
@@ -85,7 +85,7 @@ var owners = map[string]string{
 	"github.com/santhosh-tekuri":          "platform/record/format/jsonschema",
 	"github.com/twmb/avro":                "platform/connectors/iceberg",
 	"github.com/apache/iceberg-go":        "platform/connectors/iceberg",
-	"github.com/jackc/pgx/v5/pgtype":      "platform/access/pgwire",
+	"github.com/jackc/pgx/v5/pgtype":      "platform/protocol/pgwire",
 	"github.com/jackc/pgx/v5/pgconn":      "platform/connectors/postgres",
 	"github.com/go-mysql-org/go-mysql":    "platform/connectors/mysql",
 	"github.com/go-sql-driver/mysql":      "platform/connectors/mysql",
@@ -94,7 +94,7 @@ var owners = map[string]string{
 	"github.com/redis/go-redis/v9":        "platform/connectors/redis",
 	"github.com/eclipse/paho.golang":      "platform/connectors/mqtt",
 	"golang.org/x/oauth2":                 "platform/store/blob/bucket",
-	"github.com/coreos/go-oidc/v3":        "platform/access/signin",
+	"github.com/coreos/go-oidc/v3":        "platform/protocol/signin",
 	"github.com/evanw/esbuild":            "platform/access/modulefile",
 	"github.com/johannesboyne/gofakes3":   "platform/store/blob/s3test",
 }
@@ -152,7 +152,7 @@ var seconds = map[string][]string{
 	"github.com/twmb/franz-go":     {"platform/connectors/shared/registry"},                                   // its schema registry client
 	"github.com/evanw/esbuild":     {"platform/plan/sql/inline"},                                              // its JavaScript parser
 	"go.yaml.in/yaml/v3":           {"platform/plan/statefunfile", "platform/access/cli", "platform/migrate"}, // files with flags, and stored files
-	"golang.org/x/oauth2":          {"platform/access/signin", "platform/connectors/shared/oauth"},            // sign-in, and client credentials
+	"golang.org/x/oauth2":          {"platform/protocol/signin", "platform/connectors/shared/oauth"},          // sign-in, and client credentials
 }
 
 func TestOneFolderOwnsEachEngine(t *testing.T) {
@@ -237,9 +237,9 @@ var (
 	externalNames    = regexp.MustCompile(`^(-cdc|(upsert-)?kafka|(postgres|mysql|mariadb)(-cdc)?|jdbc|sqlite|iceberg|kinesis|redis|elasticsearch|opensearch|rabbitmq|mqtt)$`)
 	// otherMeanings lists where those words do not select behavior by connector.
 	otherMeanings = []string{
-		"platform/migrate",                                                                                                    // describes what earlier releases have stored
-		"platform/plan/statefunfile",                                                                                          // translates StateFun's Kafka and Kinesis components
-		"platform/access/pgwire", "platform/plan/sql/dialect", "platform/access/cli/server.go", "platform/server/postgres.go", // the PostgreSQL port
+		"platform/migrate",                                                                                                      // describes what earlier releases have stored
+		"platform/plan/statefunfile",                                                                                            // translates StateFun's Kafka and Kinesis components
+		"platform/protocol/pgwire", "platform/plan/sql/dialect", "platform/access/cli/server.go", "platform/server/postgres.go", // the PostgreSQL port
 	}
 )
 

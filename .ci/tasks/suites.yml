@@ -47,7 +47,7 @@ tasks:
     desc: Compare Apache Superset's charts over Weir and PostgreSQL (downloads it from PyPI)
     cmds:
       - sh .ci/superset.sh
-      - go test ./platform/access/pgwire -count 1 -timeout 20m -v -run Superset -args -superset "{{.ROOT_DIR}}/bin/superset/bin/python"
+      - go test ./platform/protocol/pgwire -count 1 -timeout 20m -v -run Superset -args -superset "{{.ROOT_DIR}}/bin/superset/bin/python"
 
   test:packages:
     desc: Install and run the Debian package in a chroot (requires root and debootstrap)

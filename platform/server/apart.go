@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 )
 
 // apartHint is what several controllers want.

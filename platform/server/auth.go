@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
 	"github.com/weirstream/weir/platform/base/auth/localuser"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/durable"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

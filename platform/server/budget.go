@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/metrics"
 	"github.com/weirstream/weir/platform/base/procstats"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/service/diagnose"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )

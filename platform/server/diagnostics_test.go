@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
-	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
 	"github.com/weirstream/weir/platform/topics/embednats"
 	"github.com/weirstream/weir/platform/topics/embednats/natstest"

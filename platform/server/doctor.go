@@ -1,8 +1,8 @@
 package server
 
 import (
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/control/controller"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

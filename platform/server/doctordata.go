@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/modules"

@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 )
 
 // Limits of the HTTP port.

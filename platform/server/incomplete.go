@@ -5,9 +5,9 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/metrics"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

@@ -12,12 +12,12 @@ import (
 
 	"connectrpc.com/connect"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 	"github.com/weirstream/weir/platform/base/auth/tlstest"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

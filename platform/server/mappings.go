@@ -8,7 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/topics/embednats"
 	"github.com/weirstream/weir/platform/topics/jetstream"

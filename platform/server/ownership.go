@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/control/storeowner"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

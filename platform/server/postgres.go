@@ -8,11 +8,11 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/weirstream/weir/platform/access/pgwire"
-	"github.com/weirstream/weir/platform/access/rpc"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth/localuser"
+	"github.com/weirstream/weir/platform/protocol/pgwire"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 )
 
 // postgresProtocol is the ALPN protocol that PostgreSQL clients request in the TLS handshake.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 )
 
 // The liveness and readiness paths for orchestrators such as Kubernetes. The older /healthz combines both checks, but a

@@ -14,7 +14,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/localuser"
@@ -22,6 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/upgrade"
 	"github.com/weirstream/weir/platform/control/cluster"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/topics/embednats"
 	"github.com/weirstream/weir/platform/topics/jsdomain"
 )

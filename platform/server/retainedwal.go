@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/backoff"
 	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )

@@ -16,10 +16,10 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
-	"github.com/weirstream/weir/platform/access/signin"
-	"github.com/weirstream/weir/platform/access/signin/signintest"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/protocol/signin"
+	"github.com/weirstream/weir/platform/protocol/signin/signintest"
 )
 
 const pageOrigin = "https://app.example.com"

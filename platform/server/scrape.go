@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 )
 
 // How a process without a catalog treats those who read its metrics.

@@ -16,7 +16,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth/audit"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
@@ -36,6 +35,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 	"github.com/weirstream/weir/platform/engine/operator/support/quota"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/service/backup"
 	"github.com/weirstream/weir/platform/service/definitions"
 	"github.com/weirstream/weir/platform/service/gateway"

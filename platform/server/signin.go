@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/rpc"
-	"github.com/weirstream/weir/platform/access/signin"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
+	"github.com/weirstream/weir/platform/protocol/rpc"
+	"github.com/weirstream/weir/platform/protocol/signin"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

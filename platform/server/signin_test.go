@@ -9,11 +9,11 @@ import (
 
 	"connectrpc.com/connect"
 
-	"github.com/weirstream/weir/platform/access/signin"
-	"github.com/weirstream/weir/platform/access/signin/signintest"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/protocol/signin"
+	"github.com/weirstream/weir/platform/protocol/signin/signintest"
 )
 
 func TestASignInTokenIsValidUntilSignOut(t *testing.T) {

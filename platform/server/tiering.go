@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 )
 
 // renewWithin is how long before its end a certificate is worth a word.

@@ -12,7 +12,6 @@ import (
 
 	"connectrpc.com/connect"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
@@ -23,6 +22,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
 	"github.com/weirstream/weir/platform/engine/worker"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 )
 
 // farExchange is the exchange with other workers over the network.

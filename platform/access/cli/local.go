@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/access/runtimes"
-	"github.com/weirstream/weir/platform/access/signin"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
+	"github.com/weirstream/weir/platform/protocol/signin"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/wasmhost/profile"

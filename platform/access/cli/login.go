@@ -20,8 +20,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/weirstream/weir/platform/access/signin"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/protocol/signin"
 )
 
 // signInLimit is how long weir login waits for the user to sign in.

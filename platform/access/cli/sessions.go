@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/signin"
+	"github.com/weirstream/weir/platform/protocol/signin"
 )
 
 // sessions are the tokens from weir login, by server URL. They are stored in a file that only the user can read.

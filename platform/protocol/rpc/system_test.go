@@ -13,10 +13,10 @@ import (
 	"connectrpc.com/connect"
 	"connectrpc.com/grpcreflect"
 
-	"github.com/weirstream/weir/platform/access/rpc"
 	healthv1 "github.com/weirstream/weir/platform/api/grpc/health/v1"
 	"github.com/weirstream/weir/platform/api/grpc/health/v1/healthv1connect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/topics/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )

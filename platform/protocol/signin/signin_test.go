@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/signin/signintest"
+	"github.com/weirstream/weir/platform/protocol/signin/signintest"
 )
 
 // weir is a server at which users sign in. It records the users who received a token.

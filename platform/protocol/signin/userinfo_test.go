@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/signin/signintest"
+	"github.com/weirstream/weir/platform/protocol/signin/signintest"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

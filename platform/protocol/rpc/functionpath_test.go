@@ -5,7 +5,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/protocol/rpc"
 )
 
 func TestAnIDInAPathIsTakenAsItIsWritten(t *testing.T) {

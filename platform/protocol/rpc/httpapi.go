@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/platform/access/signin"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/protocol/signin"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

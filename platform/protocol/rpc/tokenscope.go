@@ -3,10 +3,10 @@ package rpc
 import (
 	"context"
 
-	"github.com/weirstream/weir/platform/access/signin"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/protocol/signin"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
