@@ -52,9 +52,9 @@ var layers = []string{
 
 	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/workerjob", "platform/service/tables", "platform/service/definitions", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/workflows", "platform/service/gateway",
 
-	"platform/protocol/console", "platform/access/runtimes", "platform/access/modulefile", "platform/protocol/signin", "platform/access/provision", "platform/access/kubernetes", "platform/protocol/rpc", "platform/protocol/pgwire", "platform/access/cli", "platform/access/local",
+	"platform/protocol/console", "platform/tools/runtimes", "platform/tools/modulefile", "platform/protocol/signin", "platform/tools/provision", "platform/tools/kubernetes", "platform/protocol/rpc", "platform/protocol/pgwire", "platform/tools/cli", "platform/tools/local",
 
-	"platform/server", "platform/access/demo", "platform/access/nexmark", // which start a server, as a person would
+	"platform/server", "platform/tools/demo", "platform/tools/nexmark", // which start a server, as a person would
 	"platform/program", "platform/cmd",
 
 	"platform/base/kerberos/kdctest", "platform/store/blob/hdfs/hdfstest", // they start their servers with connectortest
@@ -71,8 +71,8 @@ var owners = map[string]string{
 	"github.com/hashicorp/raft":           "raftmeta",
 	"go.etcd.io/bbolt":                    "raftmeta",
 	"github.com/nats-io/nats-server/v2":   "platform/topics/embednats",
-	"github.com/reeflective/readline":     "platform/access/cli/lineeditor",
-	"github.com/spf13/cobra":              "platform/access/cli",
+	"github.com/reeflective/readline":     "platform/tools/cli/lineeditor",
+	"github.com/spf13/cobra":              "platform/tools/cli",
 	"go.yaml.in/yaml/v3":                  "platform/plan/pipelinefile",
 	"github.com/prometheus/client_golang": "platform/base/metrics",
 	"github.com/aws/aws-sdk-go-v2":        "platform/store/blob/awsconfig",
@@ -95,7 +95,7 @@ var owners = map[string]string{
 	"github.com/eclipse/paho.golang":      "platform/connectors/mqtt",
 	"golang.org/x/oauth2":                 "platform/store/blob/bucket",
 	"github.com/coreos/go-oidc/v3":        "platform/protocol/signin",
-	"github.com/evanw/esbuild":            "platform/access/modulefile",
+	"github.com/evanw/esbuild":            "platform/tools/modulefile",
 	"github.com/johannesboyne/gofakes3":   "platform/store/blob/s3test",
 }
 
@@ -148,11 +148,11 @@ func TestPureCoresImportNoOneElse(t *testing.T) {
 
 // seconds are folders that need an engine for something that has nothing to do with its owner's work.
 var seconds = map[string][]string{
-	"github.com/aws/aws-sdk-go-v2": {"platform/connectors/kinesis"},                                           // the Kinesis client
-	"github.com/twmb/franz-go":     {"platform/connectors/shared/registry"},                                   // its schema registry client
-	"github.com/evanw/esbuild":     {"platform/plan/sql/inline"},                                              // its JavaScript parser
-	"go.yaml.in/yaml/v3":           {"platform/plan/statefunfile", "platform/access/cli", "platform/migrate"}, // files with flags, and stored files
-	"golang.org/x/oauth2":          {"platform/protocol/signin", "platform/connectors/shared/oauth"},          // sign-in, and client credentials
+	"github.com/aws/aws-sdk-go-v2": {"platform/connectors/kinesis"},                                          // the Kinesis client
+	"github.com/twmb/franz-go":     {"platform/connectors/shared/registry"},                                  // its schema registry client
+	"github.com/evanw/esbuild":     {"platform/plan/sql/inline"},                                             // its JavaScript parser
+	"go.yaml.in/yaml/v3":           {"platform/plan/statefunfile", "platform/tools/cli", "platform/migrate"}, // files with flags, and stored files
+	"golang.org/x/oauth2":          {"platform/protocol/signin", "platform/connectors/shared/oauth"},         // sign-in, and client credentials
 }
 
 func TestOneFolderOwnsEachEngine(t *testing.T) {
@@ -237,9 +237,9 @@ var (
 	externalNames    = regexp.MustCompile(`^(-cdc|(upsert-)?kafka|(postgres|mysql|mariadb)(-cdc)?|jdbc|sqlite|iceberg|kinesis|redis|elasticsearch|opensearch|rabbitmq|mqtt)$`)
 	// otherMeanings lists where those words do not select behavior by connector.
 	otherMeanings = []string{
-		"platform/migrate",                                                                                                      // describes what earlier releases have stored
-		"platform/plan/statefunfile",                                                                                            // translates StateFun's Kafka and Kinesis components
-		"platform/protocol/pgwire", "platform/plan/sql/dialect", "platform/access/cli/server.go", "platform/server/postgres.go", // the PostgreSQL port
+		"platform/migrate",                                                                                                     // describes what earlier releases have stored
+		"platform/plan/statefunfile",                                                                                           // translates StateFun's Kafka and Kinesis components
+		"platform/protocol/pgwire", "platform/plan/sql/dialect", "platform/tools/cli/server.go", "platform/server/postgres.go", // the PostgreSQL port
 	}
 )
 

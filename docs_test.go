@@ -11,7 +11,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/weirstream/weir/platform/access/cli"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 // forbidden are words that no page may have: folders of somebody's machine.

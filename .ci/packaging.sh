@@ -1,6 +1,6 @@
 #!/bin/sh
 # Renders the Helm chart in common configurations, validates it against the Kubernetes schemas, and tests the
-# Prometheus rules with promtool. The tests of platform/access/kubernetes run the chart's containers.
+# Prometheus rules with promtool. The tests of platform/tools/kubernetes run the chart's containers.
 set -eu
 helm=$PWD/bin/kubernetes-server/bin/helm
 validate=$PWD/bin/kubernetes

@@ -4,7 +4,7 @@ set -eu
 
 case $1 in
 build)
-    go run ./platform/access/runtimes/buildpython bin/python-runtime bin/python.wasm
+    go run ./platform/tools/runtimes/buildpython bin/python-runtime bin/python.wasm
     cp bin/python.wasm sdk/python/src/weir/python.wasm # for the package
     cp bin/python-runtime/objects/LICENSE bin/LICENSE.python # for releases
     ;;

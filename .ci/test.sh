@@ -7,7 +7,7 @@ export GOGC="${GOGC:-300}" # the compiler then takes about 20% less CPU time
 unset CI # with CI set, a missing tool fails a test instead of skipping it
 
 # These packages start external servers or many processes, or need other toolchains.
-slow='/platform/proof/(e2e|compat|sdktest)$|/platform/cmd/weir$|/sdk/conformance$|/platform/access/kubernetes$'
+slow='/platform/proof/(e2e|compat|sdktest)$|/platform/cmd/weir$|/sdk/conformance$|/platform/tools/kubernetes$'
 slow="$slow|/connector/(elastic|iceberg|kafka|kinesis|mqtt|mysql|postgres|rabbitmq|redis)\$"
 packages=$(go list ./...)
 

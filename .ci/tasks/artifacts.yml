@@ -49,7 +49,7 @@ tasks:
 
   python:
     desc: Build the Python runtime from the same packages as weir runtime install
-    sources: ['sdk/python/base/*', 'sdk/python/src/weir/*.py', 'sdk/c/*.h', '.ci/python.sh', 'platform/access/runtimes/**/*.go', 'wasmhost/warm.go']
+    sources: ['sdk/python/base/*', 'sdk/python/src/weir/*.py', 'sdk/c/*.h', '.ci/python.sh', 'platform/tools/runtimes/**/*.go', 'wasmhost/warm.go']
     generates: ['bin/python.wasm']
     cmds:
       - sh .ci/python.sh build

@@ -32,8 +32,8 @@ tasks:
   check:generated:
     desc: Check that generated code, archives and reference pages are current, and the imports and links
     cmds:
-      - go test -vet=off . ./abi/abigen ./platform/api/generate ./platform/access/cli/sdkbundle ./platform/connectors/all
-      - go test -vet=off -run 'FunctionsPageIsCurrent|EmbeddedExampleIsCurrent' ./platform/plan/sql/scalar ./platform/access/demo
+      - go test -vet=off . ./abi/abigen ./platform/api/generate ./platform/tools/cli/sdkbundle ./platform/connectors/all
+      - go test -vet=off -run 'FunctionsPageIsCurrent|EmbeddedExampleIsCurrent' ./platform/plan/sql/scalar ./platform/tools/demo
 
   check:console:
     desc: Type-check the console, and check that web/dist is current (requires Node.js 26)

@@ -148,13 +148,13 @@ tasks:
     desc: Test the YARN provider against Hadoop's mini cluster, with killed containers (requires Java and Maven)
     env: {WEIR_TEST_YARN: '1'}
     cmds:
-      - go test ./platform/access/provision ./platform/proof/e2e -p 1 -count 1 -run YARN
+      - go test ./platform/tools/provision ./platform/proof/e2e -p 1 -count 1 -run YARN
 
   test:kerberos:
     desc: Test Kafka, HDFS and YARN against a KDC, with expiring tickets (requires Java, Maven, krb5-kdc and krb5-admin-server)
     env: {WEIR_TEST_KERBEROS: '1'}
     cmds:
-      - go test ./platform/base/kerberos ./platform/connectors/kafka ./platform/connectors/file ./platform/access/provision
+      - go test ./platform/base/kerberos ./platform/connectors/kafka ./platform/connectors/file ./platform/tools/provision
         -p 1 -count 1 -run Kerberos
 
   test:reporters:

@@ -6,8 +6,8 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 // release is the version that this source tree is or becomes. It is the first one in CHANGELOG.md.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/cli"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 func TestTheProgramReportsItsVersion(t *testing.T) {

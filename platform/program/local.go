@@ -8,15 +8,15 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/weirstream/weir/platform/access/cli"
-	"github.com/weirstream/weir/platform/access/cli/dev"
-	"github.com/weirstream/weir/platform/access/demo"
-	"github.com/weirstream/weir/platform/access/local"
-	"github.com/weirstream/weir/platform/access/nexmark"
-	"github.com/weirstream/weir/platform/access/runtimes"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/server"
+	"github.com/weirstream/weir/platform/tools/cli"
+	"github.com/weirstream/weir/platform/tools/cli/dev"
+	"github.com/weirstream/weir/platform/tools/demo"
+	"github.com/weirstream/weir/platform/tools/local"
+	"github.com/weirstream/weir/platform/tools/nexmark"
+	"github.com/weirstream/weir/platform/tools/runtimes"
 )
 
 // Local returns the commands that run in this process instead of calling a server.

@@ -10,11 +10,11 @@ import (
 	"syscall"
 	_ "time/tzdata" // for images and small systems without a time zone database
 
-	"github.com/weirstream/weir/platform/access/cli"
 	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/connectors/heavy"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/state/custombackend"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 func init() { connectors.Include(heavy.Connectors) }

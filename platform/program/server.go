@@ -9,10 +9,10 @@ import (
 	"math"
 	"strings"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/server"
+	"github.com/weirstream/weir/platform/tools/cli"
 	"github.com/weirstream/weir/platform/topics/embednats"
 	"github.com/weirstream/weir/raftmeta"
 )

@@ -8,12 +8,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/server"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 // leastSlots is what a worker offers if nobody says, however few processors there are.

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/base/testparallel"
 	"github.com/weirstream/weir/platform/connectors/kafka/kafkatest"
 	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/connectors/redis/redistest"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 )
 
 func TestMain(m *testing.M) {

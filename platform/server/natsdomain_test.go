@@ -7,8 +7,8 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/store/blob/s3test"
+	"github.com/weirstream/weir/platform/tools/cli"
 	"github.com/weirstream/weir/platform/topics/embednats/natstest"
 	"github.com/weirstream/weir/platform/topics/jetstream"
 )

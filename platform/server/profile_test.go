@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 func TestOnlyAdminsProfileControllersAndWorkers(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/service/backup"
 	"github.com/weirstream/weir/platform/service/definitions"
@@ -17,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/workflows"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"github.com/weirstream/weir/scheduler"

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/local"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/tools/local"
 )
 
 // behaviours are the directories of cases, as docs/functions/language-support.md lists them.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/cli/scaffold"
-	"github.com/weirstream/weir/platform/access/modulefile"
+	"github.com/weirstream/weir/platform/tools/cli/scaffold"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 )
 
 // language is a language for functions. All of its functions are in one module.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/local"
-	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/store/modules/onnx/onnxtest"
+	"github.com/weirstream/weir/platform/tools/local"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 )
 
 func TestMistakesWithModelsAreReported(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/local"
-	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/tools/local"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 )
 
 // TestAProcessComputesWhatTheSandboxDoes passes generated values of every type through rows and all kinds of state.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/local"
-	"github.com/weirstream/weir/platform/access/modulefile"
+	"github.com/weirstream/weir/platform/tools/local"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 	"github.com/weirstream/weir/wasmhost/profile"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/local"
+	"github.com/weirstream/weir/platform/tools/local"
 )
 
 // The second text has more matches than the host returns, so the sandbox searches it.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/proof/e2e"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 )
 
 var allReleases = flag.Bool("all-releases", false, "also run the tests that require the server of the latest release")

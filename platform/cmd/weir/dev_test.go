@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/program"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 const (

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/cli"
-	"github.com/weirstream/weir/platform/access/cli/scaffold"
-	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/program"
+	"github.com/weirstream/weir/platform/tools/cli"
+	"github.com/weirstream/weir/platform/tools/cli/scaffold"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 )
 
 // offline keeps the go command from the network: a project brings all it needs.

@@ -12,9 +12,9 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/proof/boundaries/sample"
 	"github.com/weirstream/weir/platform/proof/metamorphic/model"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 func throughView(read func(t *testing.T, view string, tb *table) []model.Row) transfer {

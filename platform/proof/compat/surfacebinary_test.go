@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/cli"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 var (

@@ -133,7 +133,7 @@ var sourceNames = []struct {
 	owner, name string
 }{
 	{"metric", []string{"platform/base/metrics/*.go"}, "", `"(weir_[a-z_]+)"`},
-	{"json", []string{"platform/access/cli/*.go", "platform/protocol/rpc/*.go"}, "", "`json:\"(\\w+)"},
+	{"json", []string{"platform/tools/cli/*.go", "platform/protocol/rpc/*.go"}, "", "`json:\"(\\w+)"},
 	{"pipeline-file", []string{"platform/plan/pipelinefile/*.go"}, "", `"(\w+)":\s+func\(\w+ \*yaml\.Node`},
 	{"python", []string{"sdk/python/src/weir/__init__.py", "sdk/python/src/weir/testing.py"}, "", `(?:^__all__ = \[|^   |,) ?"([A-Za-z]\w*)"`},
 	{"python", []string{"sdk/python/src/weir/client.py"}, "", `^(?:class|def) ([A-Za-z]\w*)`},

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 //go:embed testdata/functions.wasm

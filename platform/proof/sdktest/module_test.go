@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/local"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/statefun/remote"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/modules"
+	"github.com/weirstream/weir/platform/tools/local"
 	"github.com/weirstream/weir/wasmhost"
 )
 

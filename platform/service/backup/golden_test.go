@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/server"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 // The backup was made by the first version that had backups, from these records: key 1

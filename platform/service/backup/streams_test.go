@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	"github.com/weirstream/weir/platform/server"
+	"github.com/weirstream/weir/platform/tools/cli"
 	"github.com/weirstream/weir/platform/topics/embednats"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"connectrpc.com/connect"
 
-	"github.com/weirstream/weir/platform/access/cli"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/server"
+	"github.com/weirstream/weir/platform/tools/cli"
 )
 
 // user runs CLI commands against a server.

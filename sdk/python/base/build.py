@@ -1,7 +1,7 @@
 """Builds the interpreter that all Python functions share: one WebAssembly module with CPython for WASI, Weir's
 own part, and the standard library modules that work in a sandbox.
 
-platform/access/runtimes downloads the sources and the compiler, and runs this script, both for `weir runtime install`
+platform/tools/runtimes downloads the sources and the compiler, and runs this script, both for `weir runtime install`
 and for releases. It must run on the Python version that it builds, because the frozen modules are its bytecode.
 """
 

@@ -2,7 +2,7 @@
 
 #define CODE_FILE "javascript/code.js"
 
-/* An entry of the table that platform/access/modulefile creates. Its line and column are 0-based. */
+/* An entry of the table that platform/tools/modulefile creates. Its line and column are 0-based. */
 typedef struct mapping { int32_t line, column, source, source_line; } mapping;
 
 static struct {

@@ -20,7 +20,7 @@ import { check, typeOf } from "./schema.js"
  * @property {object} native see ../web/native.ts
  */
 
-/** The script's assets, which platform/access/modulefile creates. CODE is the name of the code file in stack traces. */
+/** The script's assets, which platform/tools/modulefile creates. CODE is the name of the code file in stack traces. */
 const FOLDER = "javascript/",
   MAIN = `${FOLDER}main`,
   CODE = `${FOLDER}code.js`,

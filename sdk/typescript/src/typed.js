@@ -1,5 +1,5 @@
 // Rows that are derived from types: keyed<Visit, Total>("user", …). Types are erased when the script runs, so
-// platform/access/modulefile/typed.go passes them before the other arguments.
+// platform/tools/modulefile/typed.go passes them before the other arguments.
 import { Dict, Nullable } from "./schema.js"
 
 const TYPES = "$types"

@@ -1,5 +1,5 @@
 // The files of this directory implement web APIs that QuickJS lacks. When weir bundles a script, it adds those that the script
-// mentions (platform/access/modulefile/webapis.go). Each returns what Node.js returns, or calls unsupported.
+// mentions (platform/tools/modulefile/webapis.go). Each returns what Node.js returns, or calls unsupported.
 
 /**
  * Fails the current row. Libraries often catch errors and fall back to another answer, so the error is also an unhandled

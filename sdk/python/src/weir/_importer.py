@@ -1,4 +1,4 @@
-"""Imports the script, its modules and its packages from the assets that platform/access/modulefile makes."""
+"""Imports the script, its modules and its packages from the assets that platform/tools/modulefile makes."""
 
 from __future__ import annotations
 

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/row"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/access/modulefile"
+	"github.com/weirstream/weir/platform/tools/modulefile"
 	"github.com/weirstream/weir/wasmhost"
 )
 
