@@ -38,9 +38,13 @@ var layers = []string{
 
 	"platform/base/aio", "platform/base/tick", "platform/base/sysmon", "platform/base/testseed", "platform/base/testport", "platform/base/backoff", "platform/base/lazyregexp", "platform/base/shellquote", "platform/base/cron", "platform/base/kerberos", "platform/base/durable", "platform/base/diskspace", "platform/base/dirorigin", "platform/base/testparallel", "platform/base/duration", "platform/base/panics", "platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/scratch", "platform/base/stack", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/maxprocs", "platform/base/procstats", "platform/base/memory", "platform/base/admission",
 
-	"platform/store/blob", "platform/store/objects", "platform/topics/topicarchive", "platform/topics/natslimits", "platform/topics/jsdomain", "platform/store/state", "platform/store/snapshot", "platform/store/lsm", "platform/store/state/disk", "platform/store/state/auto", "platform/store/state/backends", "platform/store/state/lazy", "platform/store/modules", "platform/topics/embednats", "platform/topics/checkpointlog",
+	"platform/store/blob", "platform/store/objects", "platform/store/state", "platform/store/snapshot", "platform/store/lsm", "platform/store/state/disk", "platform/store/state/auto", "platform/store/state/backends", "platform/store/state/lazy", "platform/store/modules",
 
-	"platform/record/int128", "platform/record/exactsum", "platform/record/sqltype", "platform/record/sqlvalue", "platform/record/packed", "platform/record/valuerange", "platform/record/batch", "platform/record/timeprecision", "platform/record/javaregexp", "platform/record/collation", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/format", "platform/record/connector", "platform/connectors/shared/statefun",
+	"platform/record/int128", "platform/record/exactsum", "platform/record/sqltype", "platform/record/sqlvalue", "platform/record/packed", "platform/record/valuerange", "platform/record/batch", "platform/record/timeprecision", "platform/record/javaregexp", "platform/record/collation", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/format", "platform/record/connector", "platform/record/recordmeta",
+
+	"platform/topics/topicarchive", "platform/topics/natslimits", "platform/topics/jsdomain", "platform/topics/embednats", "platform/topics/checkpointlog", "platform/topics/jetstream",
+
+	"platform/connectors/shared", "platform/connectors",
 
 	"platform/engine/operator", "platform/engine/runtime", "platform/engine/worker",
 
@@ -228,7 +232,7 @@ func keys(m map[string][]string) []string {
 	return out
 }
 
-const connectorFolder = "platform/record/connector"
+const connectorFolder = "platform/connectors"
 
 var (
 	// The packages and names of the connectors to other systems. The names nats and http are omitted,
@@ -246,7 +250,7 @@ var (
 // Other packages must ask a connector's descriptor, so that a new or custom connector requires no change to them.
 func TestOnlyConnectorsNameExternalConnectors(t *testing.T) {
 	eachFile(t, func(file string, f *ast.File) {
-		if strings.HasSuffix(file, "_test.go") || !within(file, "platform") || within(file, connectorFolder) || longest(file, otherMeanings) != "" {
+		if strings.HasSuffix(file, "_test.go") || !within(file, "platform") || within(file, connectorFolder) || within(file, "platform/record/connector") || longest(file, otherMeanings) != "" {
 			return
 		}
 		ast.Inspect(f, func(n ast.Node) bool {

@@ -17,7 +17,7 @@ const operatorFolder = "platform/engine/operator"
 
 var (
 	// aboveThePlan are the directories that use job graphs, but neither plan nor execute them.
-	aboveThePlan = []string{"platform/control", "platform/service", "platform/access", "platform/server"}
+	aboveThePlan = []string{"platform/control", "platform/service", "platform/protocol", "platform/tools", "platform/server"}
 	// generalOperatorPackages can be imported anywhere. Sources, sinks and views are the ends of every graph.
 	generalOperatorPackages = []string{"registry", "support", "source", "sink", "changelog/view"}
 	// operatorUsers lists the files and directories that may name other operators, with the reason.

@@ -8,7 +8,7 @@ unset CI # with CI set, a missing tool fails a test instead of skipping it
 
 # These packages start external servers or many processes, or need other toolchains.
 slow='/platform/proof/(e2e|compat|sdktest)$|/platform/cmd/weir$|/sdk/conformance$|/platform/tools/kubernetes$'
-slow="$slow|/connector/(elastic|iceberg|kafka|kinesis|mqtt|mysql|postgres|rabbitmq|redis)\$"
+slow="$slow|/connectors/(elastic|iceberg|kafka|kinesis|mqtt|mysql|postgres|rabbitmq|redis)\$"
 packages=$(go list ./...)
 
 # The flags are part of the key of the test cache, so they must equal those of the task test:go. The slowest package starts first.
