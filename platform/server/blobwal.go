@@ -11,14 +11,14 @@ import (
 const maxMovesAtShutdown = 500
 
 // acquireBlobWAL enables the write-ahead log of the default store. Another directory can be on a network file system, where
-// other machines do not reliably see appended data. Embedded NATS must have started, because its journal restores the log
-// after a power failure.
+// other machines do not reliably see appended data. Embedded NATS must have started, because the stream journal of
+// release 0.4 can contain the end of the log.
 func (s *process) acquireBlobWAL() {
 	if s.blobFiles == nil || s.options.BlobURL != "" || !s.options.has(RoleController) {
 		return
 	}
 	var err error
-	if s.blobWAL, err = s.blobFiles.AcquireWAL(s.nats.FileSyncer()); err != nil {
+	if s.blobWAL, err = s.blobFiles.AcquireWAL(); err != nil {
 		s.log().Warn("every checkpoint is written to a file of its own, which is slower", "error", err)
 	}
 }

@@ -51,11 +51,11 @@ func (s *process) lead(ctx, running context.Context) error {
 	// The view service is created after the controller, but before anything runs.
 	ring.AwaitViews = func(ctx context.Context, uid string, idle func()) { s.views.AwaitInput(ctx, uid, idle) }
 	leased := func(ctx context.Context, uid string) []catalog.Checkpoint { return s.views.Leased(ctx, uid) }
-	sleepers, roundsFrom, syncTopics := wakeup.New(ring), 0, s.nats.StartSync
+	sleepers, roundsFrom := wakeup.New(ring), 0
 	if s.blobWAL != nil {
-		roundsFrom, syncTopics = scheduler.DefaultRoundsFrom, s.nats.JoinSync // the manifest's sync covers the topics
+		roundsFrom = scheduler.DefaultRoundsFrom
 	}
-	s.controller = controller.New(controller.Options{Bell: sleepers, Leased: leased, Node: s.node, Blobs: s.blobs, Manifests: &s.manifests, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: maxprocs.Available(), Tier: s.tier, SyncTopics: syncTopics, RoundsFrom: roundsFrom, Ownership: storeOwnership{s}, Clock: s.options.Clock})
+	s.controller = controller.New(controller.Options{Bell: sleepers, Leased: leased, Node: s.node, Blobs: s.blobs, Manifests: &s.manifests, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: maxprocs.Available(), Tier: s.tier, SyncTopics: s.nats.StartSync, RoundsFrom: roundsFrom, Ownership: storeOwnership{s}, Clock: s.options.Clock})
 	s.desk = cluster.NewDesk(cluster.DeskOptions{Node: s.node, Scheduler: s.controller, About: s.aboutCluster, Lines: s.takeLines, Closing: s.closing, Clock: s.options.Clock})
 	s.controller.SetWorkers(s.desk)
 	if err := s.services(); err != nil {

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -18,8 +17,6 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/fileblob"
-	"github.com/weirstream/weir/platform/store/blob/wal"
-	"github.com/weirstream/weir/platform/topics/embednats"
 )
 
 func contentOf(name string) []byte { return bytes.Repeat([]byte(name), 700) }
@@ -32,20 +29,9 @@ func succeed(t *testing.T, err error) {
 }
 
 // The power fails during concurrent appends, deletions, moves and truncations. Every other round follows a plain kill.
-func TestShortLivedObjectsSurviveCuts(t *testing.T) { cutShortLivedObjects(t, false) }
-
-func TestTheStreamJournalRestoresShortLivedObjects(t *testing.T) { cutShortLivedObjects(t, true) }
-
-func startNATS(t *testing.T, dir string) *embednats.Server {
-	options := embednats.Options{DataDir: filepath.Join(dir, "nats"), UseJournal: func() bool { return true }, Log: slog.New(slog.DiscardHandler)}
-	server, err := embednats.Start(t.Context(), options)
-	succeed(t, err)
-	return server
-}
-
-func cutShortLivedObjects(t *testing.T, sharedSyncs bool) {
+func TestShortLivedObjectsSurviveCuts(t *testing.T) {
 	if dir := os.Getenv(dirVariable); dir != "" {
-		writeUntilKilled(t, dir, sharedSyncs)
+		writeUntilKilled(t, dir)
 		return
 	}
 	dir, seed := t.TempDir(), testseed.Next(t)
@@ -80,9 +66,6 @@ func cutShortLivedObjects(t *testing.T, sharedSyncs bool) {
 			succeed(t, disk.Cut(func() {}))
 		}
 	}
-	if sharedSyncs {
-		startNATS(t, dir).Close()
-	}
 	store, err := fileblob.Open(filepath.Join(dir, "blobs"))
 	succeed(t, err)
 	defer store.Close()
@@ -115,15 +98,10 @@ func TestDirectWritesSurviveCuts(t *testing.T) {
 	}
 }
 
-func writeUntilKilled(t *testing.T, dir string, sharedSyncs bool) {
+func writeUntilKilled(t *testing.T, dir string) {
 	store, err := fileblob.Open(filepath.Join(dir, "blobs"))
 	succeed(t, err)
-	var shared wal.Syncer
-	interval := time.Millisecond
-	if sharedSyncs {
-		shared, interval = startNATS(t, dir).FileSyncer(), 60*time.Millisecond // the journal omits the first round of a file
-	}
-	log, err := store.AcquireWAL(shared)
+	log, err := store.AcquireWAL()
 	succeed(t, err)
 	writers, ctx := errgroup.WithContext(blob.ShortLived(t.Context()))
 	for writer := range 3 {
@@ -142,7 +120,7 @@ func writeUntilKilled(t *testing.T, dir string, sharedSyncs bool) {
 		})
 	}
 	for ctx.Err() == nil {
-		time.Sleep(interval)
+		time.Sleep(time.Millisecond)
 		succeed(t, log.Maintain())
 	}
 	t.Fatal(writers.Wait())

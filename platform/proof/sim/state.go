@@ -29,7 +29,7 @@ func (c *Cluster) openStores(ctx context.Context) (closeAll func() error, err er
 	if err != nil {
 		return nil, errors.Join(err, c.disk.Close())
 	}
-	log, err := files.AcquireWAL(nil)
+	log, err := files.AcquireWAL()
 	if err != nil {
 		return nil, errors.Join(err, files.Close(), c.disk.Close())
 	}

@@ -184,7 +184,6 @@ func (s *syncer) newMessages(paths []string, one *stream) []string {
 	switch {
 	case err != nil:
 		one.size = -1
-	case one == s.other:
 	case one.size < blockfile.PrefixBytes:
 		s.ends.set(one.path, storecheck.End{})
 	default:
@@ -194,18 +193,6 @@ func (s *syncer) newMessages(paths []string, one *stream) []string {
 		return paths
 	}
 	return append(paths, one.newest)
-}
-
-// otherAppends treats files outside the streams like blocks. The first round syncs such a file directly.
-func (s *syncer) otherAppends(paths, files []string) []string {
-	for _, path := range files {
-		if s.other == nil || s.other.newest != path {
-			s.blocks.close(s.other)
-			s.other = &stream{blocks: folder{sure: true}, last: 1, newest: path, size: -1}
-		}
-		paths = s.newMessages(paths, s.other)
-	}
-	return paths
 }
 
 // readAppend advances a stream's size and anchor, and reports whether its newest block requires no sync. It avoids os.File,

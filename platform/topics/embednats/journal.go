@@ -60,10 +60,7 @@ func (j *streamJournal) accepts(bytes int64) bool {
 }
 
 func (j *streamJournal) add(block string, offset int64, data []byte) {
-	name, inside := strings.CutPrefix(block, strings.TrimSuffix(j.dir, "/")+"/")
-	if !inside {
-		name, _ = filepath.Rel(j.dir, block) // see Server.FileSyncer
-	}
+	name := strings.TrimPrefix(block, strings.TrimSuffix(j.dir, "/")+"/")
 	b := binary.LittleEndian.AppendUint16(j.record, uint16(len(name)))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(data)))
 	b = binary.LittleEndian.AppendUint64(b, uint64(offset))

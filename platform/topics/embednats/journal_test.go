@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/raftmeta/journal"
 )
 
 // readFiles returns the matching files by their path within dir.
@@ -168,6 +169,22 @@ func ageDirectories(dir string) {
 				_ = os.Chtimes(path, past, past)
 			}
 		}
+	}
+}
+
+// The bytes are a journal entry of release 0.4, for an append of "manifest" after "anchor00".
+func TestAReleasedJournalRestoresTheLogOfTheObjectStore(t *testing.T) {
+	const entry = "\x0f\x00" + "\x10\x00\x00\x00" + "\x02\x00\x00\x00\x00\x00\x00\x00" + "../blobs/.wal/f" + "anchor00manifest"
+	root := t.TempDir()
+	dir, log := filepath.Join(root, "nats"), filepath.Join(root, "blobs/.wal/f")
+	w := journal.NewWriter(filepath.Join(dir, journalPrefix+"0000000000000001"))
+	err := errors.Join(os.MkdirAll(dir, 0o700), os.MkdirAll(filepath.Dir(log), 0o700), os.WriteFile(log, []byte("..anchor00man"), 0o600), w.Append([]byte(entry)))
+	w.Close()
+	if err := errors.Join(err, replayJournal(dir, slog.New(slog.DiscardHandler))); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(log); string(got) != "..anchor00manifest" || len(readFiles(dir, journalPrefix+"*")) > 0 {
+		t.Errorf("the log contains %q, or the journal remains: %v", got, err)
 	}
 }
 

@@ -81,6 +81,7 @@ func collectAppends(appends map[string][]blockAppend, b []byte) {
 }
 
 // isJournaled reports whether a path, relative to the journal's directory, is within the parent of that directory.
+// Release 0.4 has also stored appends to the write-ahead log of the object store here.
 func isJournaled(name string) bool { return filepath.IsLocal(strings.TrimPrefix(name, "../")) }
 
 // repairBlock fills in the bytes that are missing or zero. Any other difference means that the block has been replaced.

@@ -70,7 +70,6 @@ type syncer struct {
 	journal   streamJournal
 	blocks    openBlocks
 	ends      endLog
-	other     *stream       // the last file outside the streams, or nil
 	buffer    []byte        // for reading blocks
 	broken    chan struct{} // closed when an fsync has failed
 	failure   error         // read after broken is closed
@@ -79,9 +78,9 @@ type syncer struct {
 	waiting    []func()      // called when a round that begins from now on is over
 	next       chan struct{} // closed by one of those functions; nil until it is required
 	nextUrgent *confirmation // likewise
-	appended   []string      // the files outside the streams that the next round covers
-	written    []string      // other files and directories that it syncs
-	published  []string      // the streams that have stored a message of a plain client
+
+	written   []string // other files and directories that it syncs
+	published []string // the streams that have stored a message of a plain client
 }
 
 // startSyncer syncs until ctx ends, and then once more. What is written is on the disk
@@ -171,14 +170,11 @@ func (s *syncer) await(done func()) bool {
 	return true
 }
 
-// nextRound returns a channel that is closed when everything that has been written up to now is on the disk. That includes
-// the appends to a file outside the streams, unless the path is empty. It does not start the round.
-func (s *syncer) nextRound(path string) <-chan struct{} {
+// nextRound returns a channel that is closed when everything that has been written up to now is on the disk. It does not
+// start the round.
+func (s *syncer) nextRound() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if path != "" && !slices.Contains(s.appended, path) {
-		s.appended = append(s.appended, path)
-	}
 	if s.next == nil {
 		next := make(chan struct{})
 		s.next, s.waiting = next, append(s.waiting, func() { close(next) })
@@ -238,10 +234,10 @@ func (s *syncer) round() (synced, whole bool) {
 		}
 	}
 	s.mu.Lock()
-	waiting, appended, published, paths := s.waiting, s.appended, s.published, append(s.again, s.written...)
-	s.waiting, s.next, s.nextUrgent, s.appended, s.written, s.published = nil, nil, nil, nil, nil, nil
+	waiting, published, paths := s.waiting, s.published, append(s.again, s.written...)
+	s.waiting, s.next, s.nextUrgent, s.written, s.published = nil, nil, nil, nil, nil
 	s.mu.Unlock()
-	paths = s.otherAppends(append(paths, s.unsynced()...), appended)
+	paths = append(paths, s.unsynced()...)
 	s.recordLengths(published)
 	s.again, synced = nil, len(paths)+len(s.journal.appended) > 0
 	s.report(s.unread)

@@ -18,15 +18,15 @@ import (
 const walDir = ".wal"
 
 // AcquireWAL makes the store write short-lived objects to its write-ahead log. The caller maintains the log, and the store
-// closes it. The Syncer can be nil.
-func (s *Store) AcquireWAL(shared wal.Syncer) (*wal.Log, error) {
+// closes it.
+func (s *Store) AcquireWAL() (*wal.Log, error) {
 	err := s.wal.Acquire(func(name string, data []byte) error {
 		_, err := s.Put(context.Background(), name, bytes.NewReader(data))
 		if errors.Is(err, blob.ErrExists) {
 			return nil
 		}
 		return err
-	}, shared)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the write-ahead log of %s: %w", s.root, err)
 	}

@@ -37,7 +37,7 @@ func (s loggingStore) Put(ctx context.Context, name string, r io.Reader) (blob.I
 
 func openLogging(t *testing.T, dir string) loggingStore {
 	s := open(t, dir)
-	_, err := s.AcquireWAL(nil)
+	_, err := s.AcquireWAL()
 	succeed(t, err)
 	return loggingStore{s}
 }
@@ -73,7 +73,7 @@ func TestTheWriterAndAReaderOfTheLogMatchAMap(t *testing.T) {
 	r, want := rand.New(rand.NewPCG(testseed.Next(t), 0)), map[string]string{}
 	writer := openLogging(t, t.TempDir())
 	reader := open(t, writer.root)
-	if _, err := reader.AcquireWAL(nil); err == nil {
+	if _, err := reader.AcquireWAL(); err == nil {
 		t.Fatal("the log has two writers")
 	}
 	for step := range 600 {
@@ -173,19 +173,6 @@ func TestAFailedMoveKeepsTheObjectInTheLog(t *testing.T) {
 	checkObjects(t, openLogging(t, writer.root), "", map[string]string{"a": "a"})
 }
 
-func TestAFailedSharedSyncIsReplacedByTheLogsOwn(t *testing.T) {
-	s, calls := loggingStore{open(t, t.TempDir())}, 0
-	_, err := s.AcquireWAL(func(string) error {
-		calls++
-		return os.ErrClosed
-	})
-	succeed(t, err)
-	succeed(t, blob.PutContent(t.Context(), s, "p/a", []byte("a")))
-	if calls != 1 || s.wal.Len() != 1 {
-		t.Errorf("got %d shared syncs and %d objects in the log, want one of each", calls, s.wal.Len())
-	}
-}
-
 func TestTheWriterFindsRecordsThatWereRestoredAfterAnEarlierRead(t *testing.T) {
 	crashed := openLogging(t, t.TempDir())
 	want := map[string]string{"p/a": "first", "p/b": "second"}
@@ -201,7 +188,7 @@ func TestTheWriterFindsRecordsThatWereRestoredAfterAnEarlierRead(t *testing.T) {
 	checkObjects(t, restarted, "p/", map[string]string{"p/b": "second"})
 
 	succeed(t, os.WriteFile(path, data, 0o600))
-	_, err = restarted.AcquireWAL(nil)
+	_, err = restarted.AcquireWAL()
 	succeed(t, err)
 	checkObjects(t, restarted, "p/", want)
 }

@@ -29,8 +29,7 @@ type file struct {
 	objects map[string]struct{} // the names of its live objects; guarded by Log.mu
 	age     int                 // in rounds of maintenance; guarded by Log.mu
 
-	out    *os.File // nil for a file that another process wrote
-	shared Syncer   // can be nil
+	out *os.File // nil for a file that another process wrote
 
 	writing sync.Mutex // guards the next two fields
 	pending []byte     // the records that are not written yet
@@ -76,17 +75,6 @@ func (f *file) flush() error {
 		f.pending = f.pending[:0]
 	}
 	return f.failure
-}
-
-// makeDurable is like syncTo, but prefers the shared sync.
-func (f *file) makeDurable(end int64) error {
-	if f.shared != nil {
-		runtime.Gosched() // appends that are ready to run share this write
-		if f.flush() == nil && f.shared(f.path) == nil && f.verify() == nil {
-			return nil
-		}
-	}
-	return f.syncTo(end)
 }
 
 // verify fails if the file has been deleted, because writes to it still succeed.

@@ -13,7 +13,7 @@ func TestAFailedWriteAffectsOnlyTheAppendsThatItContains(t *testing.T) {
 	for failAt := range 20 {
 		dir := t.TempDir()
 		l := New(dir)
-		if err := l.Acquire(func(string, []byte) error { return nil }, nil); err != nil {
+		if err := l.Acquire(func(string, []byte) error { return nil }); err != nil {
 			t.Fatal(err)
 		}
 		var results sync.Map

@@ -16,15 +16,10 @@ var errUnavailable = errors.New("the write-ahead log does not accept the object"
 // Mover stores an object durably outside the log. It succeeds if the object is already there.
 type Mover func(name string, data []byte) error
 
-// Syncer makes the bytes that were appended to a file durable. After a power failure, it can restore them as late as
-// immediately before Acquire.
-type Syncer func(path string) error
-
 // writer is the state of the process that writes the log.
 type writer struct {
-	lock   *os.File
-	move   Mover
-	shared Syncer
+	lock *os.File
+	move Mover
 	// moving keeps a move from restoring an object that is being deleted. It is locked before Log.mu.
 	moving sync.RWMutex
 
@@ -34,8 +29,8 @@ type writer struct {
 	suspended bool // from a failure until the next round of maintenance
 }
 
-// Acquire makes this process the writer. It fails if the log has another one. The Syncer can be nil.
-func (l *Log) Acquire(move Mover, shared Syncer) error {
+// Acquire makes this process the writer. It fails if the log has another one.
+func (l *Log) Acquire(move Mover) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := durable.MkdirAll(l.dir, 0o700); err != nil {
@@ -48,8 +43,8 @@ func (l *Log) Acquire(move Mover, shared Syncer) error {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		return errors.Join(&fs.PathError{Op: "lock", Path: l.dir, Err: err}, lock.Close())
 	}
-	w := &writer{lock: lock, move: move, shared: shared}
-	l.files = nil // earlier reads can have skipped records that a Syncer has restored since
+	w := &writer{lock: lock, move: move}
+	l.files = nil // earlier reads can have skipped records that a migration has restored since
 	clear(l.index)
 	err = l.catchUp()
 	for _, f := range l.files {
@@ -75,7 +70,7 @@ func (l *Log) Append(name string, data []byte) error {
 		return err
 	}
 	if err = failpoint.Hit(failpoint.BlobAside); err == nil {
-		err = at.file.makeDurable(at.offset + at.length)
+		err = at.file.syncTo(at.offset + at.length)
 	}
 	switch {
 	case err != nil && !exists:
@@ -120,7 +115,7 @@ func (l *Log) write(r record) (err error) {
 		if w.current, err = createFile(l.dir, w.sequence); err != nil {
 			return err
 		}
-		w.current.shared, l.files = w.shared, append(l.files, w.current)
+		l.files = append(l.files, w.current)
 	}
 	size, err := w.current.buffer(r)
 	if err != nil {
