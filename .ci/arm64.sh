@@ -10,5 +10,3 @@ fi
 # The programs that the tests build and run themselves are for this machine.
 GOARCH=arm64 go test -vet=off -timeout 0 -exec "env -u GOARCH $emulator" "$@" \
     ./abi/... ./wasmhost/rewrite ./platform/proof/sandbox ./platform/record/packed ./platform/record/format/...
-# The other test of this package inspects threads, which belong to the emulator.
-GOARCH=arm64 go test -vet=off -exec "$emulator" -run TestTheSignalSetsTheSlackOfItsThread ./platform/base/sysmon

@@ -7,8 +7,6 @@ import (
 	"runtime"
 	"sync"
 	"time"
-
-	"github.com/weirstream/weir/platform/base/sysmon"
 )
 
 var state struct {
@@ -84,7 +82,6 @@ func Adapt(stop <-chan struct{}, cpuTime func() time.Duration) {
 		return
 	}
 	defer Restore()
-	defer sysmon.SetSlack(0)
 	var p policy
 	timer := time.NewTimer(window)
 	defer timer.Stop()
@@ -101,7 +98,6 @@ func Adapt(stop <-chan struct{}, cpuTime func() time.Duration) {
 			Restore()
 			lowered = false
 		}
-		sysmon.SetSlack(monitorSlack(lowered, now.Sub(sampled)*time.Duration(Available()), total-used))
 		sampled, used = now, total
 	}
 }

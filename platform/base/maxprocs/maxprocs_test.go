@@ -3,7 +3,6 @@ package maxprocs
 import (
 	"math/rand/v2"
 	"runtime"
-	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -106,14 +105,6 @@ func TestTheProgramsOwnSettingDisablesAdapting(t *testing.T) {
 	})
 	if got := runtime.GOMAXPROCS(0); got != own {
 		t.Errorf("GOMAXPROCS is %d, want %d", got, own)
-	}
-}
-
-func TestOnlyALightlyLoadedProcessSlowsTheMonitorThread(t *testing.T) {
-	const available = 4 * time.Second
-	got := []time.Duration{monitorSlack(true, available, 0), monitorSlack(false, available, time.Second), monitorSlack(false, available, 2*time.Second)}
-	if want := []time.Duration{time.Millisecond, 250 * time.Microsecond, 0}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

@@ -16,10 +16,6 @@ const (
 	burstPercent   = 50
 	// A sample that takes this long indicates that the only thread was blocked, for example by a page fault.
 	stalledAfter = 2 * sampleInterval
-
-	// With idleSlack, a sync of a fast disk ends before its CPU is passed to another thread.
-	idleSlack  = time.Millisecond
-	lightSlack = 250 * time.Microsecond
 )
 
 // policy accumulates the samples of the current window.
@@ -46,15 +42,4 @@ func (p *policy) idle(lowered bool, elapsed, used time.Duration) bool {
 		*p = sum
 	}
 	return true
-}
-
-// monitorSlack returns the argument of sysmon.SetSlack, for the available and the used CPU time of a sample.
-func monitorSlack(lowered bool, available, used time.Duration) time.Duration {
-	switch {
-	case lowered:
-		return idleSlack
-	case used < available/2:
-		return lightSlack
-	}
-	return 0
 }

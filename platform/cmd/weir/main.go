@@ -2,7 +2,6 @@
 package main
 
 import (
-	"github.com/weirstream/weir/platform/cmd/weir/ballast"
 	_ "github.com/weirstream/weir/platform/cmd/weir/nosubstrait"
 	"github.com/weirstream/weir/platform/program"
 )
@@ -11,6 +10,5 @@ import (
 var version, revision string
 
 func main() {
-	ballast.Release()
 	program.Program{Version: version, Revision: revision}.Main()
 }

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
-	"github.com/weirstream/weir/platform/base/stack"
 	"github.com/weirstream/weir/platform/base/tick"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/tierblob"
@@ -102,7 +101,6 @@ type Controller struct {
 	requests   chan func(*scheduler.Core)
 	done       chan struct{} // closed when Run has returned
 	jobs       sync.WaitGroup
-	stacks     stack.Pool // for the jobs of each checkpoint
 	start      time.Time
 	base       int64
 	history    history
@@ -166,7 +164,6 @@ func (c *Controller) Run(ctx context.Context) {
 		core.Every(c.options.Interval.Microseconds())
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	defer c.stacks.Release()
 	defer c.jobs.Wait()
 	defer cancel()
 	updates := make(chan raftmeta.Update)
@@ -335,7 +332,7 @@ func (c *Controller) act(ctx context.Context, a scheduler.Action) {
 	switch a := a.(type) {
 	case scheduler.Propose:
 		lost := c.losing(a.Command)
-		c.stacks.Go(&c.jobs, func() { c.propose(ctx, a, lost) })
+		c.jobs.Go(func() { c.propose(ctx, a, lost) })
 	case scheduler.Trigger:
 		c.history.triggered(a.UID, a.Attempt, a.ID)
 		for _, w := range a.Workers {
@@ -350,7 +347,7 @@ func (c *Controller) act(ctx context.Context, a scheduler.Action) {
 			c.outbox.put(func() { c.options.Workers.Prepare(w, a) })
 		}
 	case scheduler.WriteManifest:
-		c.stacks.Go(&c.jobs, func() { c.Tell(c.writeManifest(ctx, a)) })
+		c.jobs.Go(func() { c.Tell(c.writeManifest(ctx, a)) })
 	case scheduler.WriteSavepoint:
 		c.jobs.Go(func() { c.Tell(c.writeSavepoint(ctx, a)) })
 	case scheduler.SavepointDone:

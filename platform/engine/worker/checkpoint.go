@@ -145,7 +145,7 @@ func (j *Job) collect(s runtime.TaskSnapshot) {
 	}
 	j.pending = nil
 	attempt := j.attempt
-	j.options.stacks.Go(&j.writing, func() { j.write(p, attempt) })
+	j.writing.Go(func() { j.write(p, attempt) })
 }
 
 // Waiting returns the names of the tasks that a checkpoint in progress is waiting for.

@@ -248,7 +248,7 @@ func (c *compactor) start(merges []snapshot.Merge, bytes int64) {
 	r.id.Worker, r.id.Logged = snapshot.MergeWorker, c.job.logging.Load()
 	c.rounds = append(c.rounds, r)
 	c.working.Add(1)
-	c.job.options.stacks.Go(&c.work, func() {
+	c.work.Go(func() {
 		stopCounting := sync.OnceFunc(func() { c.working.Add(-1) })
 		defer stopCounting()
 		if delay > 0 && !backoff.Sleep(ctx, delay) {

@@ -205,7 +205,6 @@ func (j *Job) stop() {
 	j.keep(nil)
 	j.writing.Wait()
 	j.compactor.wait()
-	j.options.stacks.Release()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.ahead.close()

@@ -15,7 +15,6 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/base/memory"
-	"github.com/weirstream/weir/platform/base/stack"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime"
@@ -65,8 +64,6 @@ type Options struct {
 	// Tracer and Spans are as runtime.Services has them.
 	Tracer *trace.Tracer
 	Spans  map[string]trace.Kind
-
-	stacks *stack.Pool // for writing checkpoints
 }
 
 func (o *Options) openAccount(pipeline string) *memory.Account {
@@ -211,7 +208,6 @@ type Worker struct {
 // New makes a worker.
 func New(o Options) *Worker {
 	slots := make(chan struct{}, max(maxprocs.Available()/2, 1))
-	o.stacks = new(stack.Pool)
 	return &Worker{options: o, compactions: slots, jobs: map[string]*Job{}, ahead: map[string]*ahead{}}
 }
 

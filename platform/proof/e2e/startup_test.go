@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"regexp"
 	"strconv"
-	"strings"
 	"testing"
 )
 
@@ -20,9 +19,6 @@ func TestInitializationIsCheap(t *testing.T) {
 	}
 	total := 0
 	for _, line := range regexp.MustCompile(`(?m)^init (\S+) .* (\d+) bytes`).FindAllStringSubmatch(string(trace), -1) {
-		if strings.HasSuffix(line[1], "/cmd/weir/ballast") { // its block is never written
-			continue
-		}
 		bytes, _ := strconv.Atoi(line[2])
 		if total += bytes; bytes > maxPackageBytes {
 			t.Errorf("package %s allocates %d bytes, but the limit is %d", line[1], bytes, maxPackageBytes)
