@@ -16,8 +16,10 @@ import (
 // conn is a connection for use by one goroutine. It returns the driver's errors.
 type conn struct {
 	driver.Conn
-	socket net.Conn // below the driver, and below TLS
-	broken bool
+	socket    net.Conn // below the driver, and below TLS
+	host      *Server  // with the one address that accepted the connection
+	encrypted bool
+	broken    bool
 	// prefetched contains results for all, by query.
 	prefetched map[string][][][]byte
 }
@@ -101,7 +103,7 @@ func (a *answer) rest() (rows [][][]byte, _ error) {
 
 // interrupt aborts any wait for the server when ctx is done, until stop is called.
 func (c *conn) interrupt(ctx context.Context) (stop func() bool) {
-	return context.AfterFunc(ctx, func() { _ = c.socket.SetDeadline(time.Unix(1, 0)) })
+	return interrupt(ctx, c.socket)
 }
 
 // hangUp closes the connection, even in the middle of a result. c may be nil.

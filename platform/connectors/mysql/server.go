@@ -5,6 +5,7 @@ package mysql
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -16,7 +17,10 @@ import (
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 )
 
-const connectFor = 10 * time.Second
+const (
+	connectFor          = 10 * time.Second
+	connectionCollation = "utf8mb4_general_ci"
+)
 
 // Server holds the address and credentials of a MySQL or MariaDB database.
 type Server struct{ database.Server }
@@ -39,9 +43,18 @@ func (s *Server) connectHost(ctx context.Context, multiStatements bool) (*conn, 
 	cfg.User, cfg.Passwd, cfg.Net, cfg.Addr, cfg.DBName = s.User, s.Password, "tcp", s.Address(), s.Database
 	cfg.TLS, cfg.AllowFallbackToPlaintext = s.TLS, s.PlainToo
 	cfg.AllowCleartextPasswords = s.TLS != nil && !s.TLS.InsecureSkipVerify
-	cfg.Collation, cfg.Logger, cfg.MaxAllowedPacket = "utf8mb4_general_ci", new(mysql.NopLogger), 0
+	cfg.Collation, cfg.Logger, cfg.MaxAllowedPacket = connectionCollation, new(mysql.NopLogger), 0
 	cfg.MultiStatements = multiStatements
-	c := new(conn)
+	c := &conn{host: s}
+	if s.TLS != nil {
+		cfg.TLS = s.TLS.Clone()
+		cfg.TLS.VerifyConnection = func(state tls.ConnectionState) error {
+			if c.encrypted = true; s.TLS.VerifyConnection == nil {
+				return nil
+			}
+			return s.TLS.VerifyConnection(state)
+		}
+	}
 	cfg.DialFunc = func(ctx context.Context, network, address string) (_ net.Conn, err error) {
 		if c.socket, err = s.Dial(ctx, network, address); err != nil {
 			return nil, database.Unreachable{Err: err}

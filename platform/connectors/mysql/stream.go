@@ -8,11 +8,9 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"reflect"
 	"slices"
 	"strings"
 	"time"
-	"unsafe"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
@@ -33,7 +31,6 @@ const (
 // stream is the binlog stream from a server. One goroutine reads it.
 type stream struct {
 	server *Server
-	conn   *conn
 	socket net.Conn // including TLS, if enabled
 	in     *cdc.Input
 	room   []byte // for packets that are larger than the buffer
@@ -57,16 +54,6 @@ func (s spot) before(o spot) bool {
 	return s.At < o.At
 }
 
-// takeOver returns the network connection beneath the driver, which authenticates but does not support replication. The driver's Close
-// still closes it.
-func (c *conn) takeOver() (net.Conn, error) {
-	field := reflect.ValueOf(c.Conn).Elem().FieldByName("netConn")
-	if !field.IsValid() || field.Type() != reflect.TypeFor[net.Conn]() {
-		return nil, errors.New("cannot access the network connection with this version of the MySQL driver")
-	}
-	return *(*net.Conn)(unsafe.Pointer(field.UnsafeAddr())), nil
-}
-
 // The command codes and flags of the replication protocol.
 const (
 	commandDump     = 0x12
@@ -80,7 +67,7 @@ func (s *Server) follow(ctx context.Context, m *master, from position, wanted fu
 	if err != nil {
 		return nil, err
 	}
-	f := &stream{server: s, conn: c, parser: newParser(m.maria, wanted)}
+	f := &stream{server: s, parser: newParser(m.maria, wanted)}
 	start := spot{At: 4}
 	settings := fmt.Sprintf("SET @master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @master_heartbeat_period = %d, @source_heartbeat_period = %d", beatEvery, beatEvery)
 	if m.maria {
@@ -88,20 +75,18 @@ func (s *Server) follow(ctx context.Context, m *master, from position, wanted fu
 	} else {
 		start = from.Spot
 	}
-	if _, err = c.run(ctx, settings); err == nil {
-		f.end, err = s.standing(ctx, c, m)
-	}
+	f.end, err = s.standing(ctx, c, m)
 	if err == nil && (m.maria || from.Made != "") { // GTIDs are not binlog locations, and no event may follow for a long time
 		var now position
 		if now, err = s.position(ctx, c, m, f.end); now.GTIDs.String() == from.GTIDs.String() && now.Made == from.Made {
 			f.end = spot{}
 		}
 	}
-	if err == nil {
-		f.socket, err = c.takeOver()
-	}
 	if err != nil {
 		c.hangUp()
+		return nil, s.explain(err)
+	}
+	if f.socket, err = c.replaceForBinlog(ctx, settings); err != nil {
 		return nil, s.explain(err)
 	}
 	f.in = cdc.NewInput(f.socket)
@@ -140,7 +125,7 @@ func dump(start spot, but string) ([]byte, error) {
 }
 
 // interrupt aborts reading when ctx is done, until stop is called.
-func (f *stream) interrupt(ctx context.Context) (stop func() bool) { return f.conn.interrupt(ctx) }
+func (f *stream) interrupt(ctx context.Context) (stop func() bool) { return interrupt(ctx, f.socket) }
 
 // renewDeadline limits the next wait for the server, without undoing an interrupt.
 func (f *stream) renewDeadline(ctx context.Context) error {
@@ -242,4 +227,4 @@ func (s *Server) refused(packet []byte) error {
 }
 
 // close closes the connection.
-func (f *stream) close() { f.conn.hangUp() }
+func (f *stream) close() { _ = f.socket.Close() }
