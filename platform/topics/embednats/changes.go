@@ -16,8 +16,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"golang.org/x/sys/unix"
 
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
-	"github.com/weirstream/weir/platform/topics/embednats/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
 
 // folder caches the entries of a directory.

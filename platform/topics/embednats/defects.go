@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/topics/embednats/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 	"github.com/weirstream/weir/platform/topics/embednats/verification"
 )
 

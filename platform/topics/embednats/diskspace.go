@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/weirstream/weir/platform/base/diskspace"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 // The disk space that streams leave free unless a storage limit is configured. The catalog and checkpoints are written

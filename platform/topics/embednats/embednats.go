@@ -21,7 +21,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/memory"
-	"github.com/weirstream/weir/platform/topics/embednats/streamindex"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamindex"
 )
 
 // DefaultSyncInterval is how long messages stay unsynced if nobody waits for them.

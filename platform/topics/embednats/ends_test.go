@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/topics/embednats/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
 
 // kill stops the server, and leaves the files of a crash after the last sync. The index is as old as the last start.

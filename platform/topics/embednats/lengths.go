@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
-	"github.com/weirstream/weir/platform/topics/embednats/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
 
 // lengthsInterval is how long a message can lack blockfile.LengthSums if no plain client waits for its acknowledgement.

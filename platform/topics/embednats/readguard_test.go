@@ -17,8 +17,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
-	"github.com/weirstream/weir/platform/topics/embednats/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
 
 const plainMessages = 250

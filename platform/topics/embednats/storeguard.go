@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/platform/base/maxprocs"
-	"github.com/weirstream/weir/platform/topics/embednats/storecheck"
-	"github.com/weirstream/weir/platform/topics/embednats/streamindex"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamindex"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/maxprocs"
-	"github.com/weirstream/weir/platform/topics/embednats/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
 
 // Limits of syncing.

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/topics/embednats"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 	"github.com/weirstream/weir/platform/topics/embednats/natstest"
 )
 

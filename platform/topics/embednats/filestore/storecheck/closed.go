@@ -13,8 +13,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/base/durable"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
-	"github.com/weirstream/weir/platform/topics/embednats/streamindex"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamindex"
 )
 
 // gapsFile marks a store whose blocks are known not to be consecutive, because of a power failure or a repair.

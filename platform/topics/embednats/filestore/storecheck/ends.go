@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 // EndsFile lists the End of each stream of a running single server, so that the start after a crash can tell lost messages from

@@ -6,7 +6,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 // LogEnd returns the term and the index of the last entry of a closed Raft group, whose files must have passed their checks. The

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/durable"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
-	"github.com/weirstream/weir/platform/topics/embednats/streamindex"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamindex"
 )
 
 const (

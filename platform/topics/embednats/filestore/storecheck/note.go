@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/weirstream/weir/platform/base/durable"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 // noteFile is the JSON form of a Damage that was found while NATS had the store open. NATS may since have written an index that

@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 const checksumBytes = blockfile.ChecksumBytes

@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 // history applies random operations, and reports whether they only appended messages and removed the oldest ones.

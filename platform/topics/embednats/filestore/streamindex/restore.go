@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"os"
 
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 // Restore replaces the outdated index in the directory of a large stream. It must run before JetStream starts. A failure is only

@@ -13,8 +13,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/base/durable"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
-	"github.com/weirstream/weir/platform/topics/embednats/streamindex"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamindex"
 )
 
 // originalsDir contains the damaged files of a store as they were found. Nothing reads or deletes them.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/testseed"
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 // A power cut can truncate any block that a replica has just written again, however old its messages are.

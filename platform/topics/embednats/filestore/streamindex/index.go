@@ -3,7 +3,7 @@ package streamindex
 import (
 	"encoding/binary"
 
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 // NATS's index, version 4. Later versions of NATS can read it, because they must open existing streams. Times are signed

@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server/avl"
 
-	"github.com/weirstream/weir/platform/topics/embednats/blockfile"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
 // Stored is the content of an existing index.
