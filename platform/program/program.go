@@ -3,6 +3,7 @@
 package program
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/state/custombackend"
 	"github.com/weirstream/weir/platform/tools/cli"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 )
 
 func init() { connectors.Include(heavy.Connectors) }
@@ -31,7 +33,7 @@ type Program struct {
 
 // Main runs the command line of the process and exits.
 func (p Program) Main() {
-	if err := connectors.Register(p.Connectors...); err != nil {
+	if err := cmp.Or(filestore.CheckVersion(), connectors.Register(p.Connectors...)); err != nil {
 		fmt.Fprintln(os.Stderr, "error:", err)
 		os.Exit(1)
 	}

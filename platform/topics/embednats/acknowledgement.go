@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
 
@@ -105,6 +106,6 @@ func consumerFiles(stream, name string) []string {
 	if strings.ContainsAny(stream+name, "./\x00") || max(len(stream), len(name)) > server.JSMaxNameLen {
 		return nil
 	}
-	dir := filepath.Join(server.DEFAULT_GLOBAL_ACCOUNT, "streams", stream, "obs", name)
+	dir := filepath.Join(server.DEFAULT_GLOBAL_ACCOUNT, filestore.StreamsDir, stream, filestore.ConsumersDir, name)
 	return []string{filepath.Join(dir, server.JetStreamMetaFile), filepath.Join(dir, server.JetStreamMetaFileSum), filepath.Join(dir, storecheck.ConsumerState), dir, filepath.Dir(dir)}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 )
 
 // NATS holds the whole last block of each active stream in memory, and reads it again after an idle period. Its blocks
@@ -50,7 +51,7 @@ type blockSizer struct {
 }
 
 type sizedStream struct {
-	fileStore
+	filestore.Store
 	original, size         uint64 // NATS's block size and the current one; 0 if the stream is exempt
 	originalExpiry, expiry time.Duration
 	totals                 totals // at the last step
@@ -73,7 +74,7 @@ func newBlockSizer(account *server.Account) *blockSizer {
 }
 
 func (b *blockSizer) step() error {
-	stores, err := streamStores(b.account)
+	stores, err := filestore.Streams(b.account)
 	if err != nil {
 		return err
 	}
@@ -103,10 +104,10 @@ func newSizedStream(store server.StreamStore, now totals) (s *sizedStream, err e
 	if store.Type() != server.FileStorage {
 		return s, nil
 	}
-	if s.fileStore, err = asFileStore(store); err != nil {
+	if s.Store, err = filestore.Of(store); err != nil {
 		return nil, err
 	}
-	config := s.readConfig()
+	config := s.Config()
 	if s.originalExpiry, s.expiry = config.CacheExpire, config.CacheExpire; config.Compression == server.NoCompression { // NATS rewrites each full block to compress it
 		s.original, s.size = config.BlockSize, config.BlockSize
 	}
@@ -123,11 +124,11 @@ func (s *sizedStream) adapt(now totals) {
 	}
 	if s.totals = now; expiry != s.expiry {
 		s.expiry = expiry
-		s.setCacheExpiry(expiry)
+		s.SetCacheExpiry(expiry)
 	}
 	if size := blockSizeFor(uint64(now.bytes), s.recent, s.original); size != s.size {
 		s.size = size
-		s.setBlockSize(size)
+		s.SetBlockSize(size)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"sync"
 	"testing"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
@@ -41,7 +41,7 @@ func TestBlockSizeFollowsTheRateAndLimitsTheNumberOfBlocks(t *testing.T) {
 // lastBlock returns the number and the size of a stream's newest block.
 func lastBlock(t *testing.T, dataDir, stream string) (last uint64, size int64) {
 	t.Helper()
-	entries, err := os.ReadDir(filepath.Join(dataDir, server.JetStreamStoreDir, server.DEFAULT_GLOBAL_ACCOUNT, "streams", stream, "msgs"))
+	entries, err := os.ReadDir(filepath.Join(dataDir, server.JetStreamStoreDir, server.DEFAULT_GLOBAL_ACCOUNT, filestore.StreamsDir, stream, filestore.BlocksDir))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,12 +173,9 @@ func TestTheBlocksOfAFastStreamExpireSooner(t *testing.T) {
 		r.step()
 		r.publish("s", 17, 512*kib) // starts a block
 		for store := range r.sizer.streams {
-			var got time.Duration
-			err := readLocked(reflect.ValueOf(store), "lmb", reflect.Pointer, func(block reflect.Value) {
-				got = time.Duration(privateField(block, "cexp").Int())
-			})
-			if err != nil || got != c.want {
-				t.Errorf("after %d messages, a block expires in %s, want %s: %v", c.messages, got, c.want, err)
+			newest := reflect.ValueOf(store).Elem().FieldByName("lmb").Elem()
+			if got := time.Duration(newest.FieldByName("cexp").Int()); got != c.want {
+				t.Errorf("after %d messages, a block expires in %s, want %s", c.messages, got, c.want)
 			}
 		}
 	}
@@ -196,17 +193,4 @@ func TestAServerEndsTheLargeBlockOfASlowStream(t *testing.T) {
 		}
 	}
 	t.Error("the stream still has one block")
-}
-
-func TestAnotherLayoutOfNATSIsAnError(t *testing.T) {
-	type otherLock struct{ mu sync.Mutex }
-	type otherField struct {
-		mu sync.RWMutex
-		js int
-	}
-	for _, owner := range []any{7, new(int), (*otherField)(nil), &struct{}{}, &otherLock{mu: sync.Mutex{}}, &otherField{mu: sync.RWMutex{}, js: 1}} {
-		if err := readLocked(reflect.ValueOf(owner), "js", reflect.Pointer, func(reflect.Value) { t.Errorf("read %T", owner) }); err == nil {
-			t.Errorf("%T is accepted", owner)
-		}
-	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"golang.org/x/sys/unix"
 
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
@@ -56,7 +57,7 @@ func (s *syncer) unsynced() (paths []string) {
 	for _, account := range slices.Compact(accounts) {
 		in := s.streamsOf[account]
 		if in == nil {
-			in = &folder{path: filepath.Join(s.accounts.path, account, "streams")}
+			in = &folder{path: filepath.Join(s.accounts.path, account, filestore.StreamsDir)}
 			s.streamsOf[account] = in
 			paths = append(paths, filepath.Dir(in.path))
 		}
@@ -121,7 +122,7 @@ func (s *syncer) enter(in *folder) {
 		path := filepath.Join(in.path, name)
 		there[path] = true
 		if s.streams[path] == nil {
-			one := &stream{folder: folder{path: path}, blocks: folder{path: filepath.Join(path, "msgs")}}
+			one := &stream{folder: folder{path: path}, blocks: folder{path: filepath.Join(path, filestore.BlocksDir)}}
 			s.streams[path], s.busy[one] = one, true
 		}
 	}

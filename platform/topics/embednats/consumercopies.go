@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
 
@@ -56,7 +57,7 @@ func (c *consumerCopies) copyAll() {
 	if !c.guard.running() {
 		return
 	}
-	streams, _ := streamStores(c.guard.launcher.get().GlobalAccount()) // adaptBlockSizes reports an error
+	streams, _ := filestore.Streams(c.guard.launcher.get().GlobalAccount()) // adaptBlockSizes reports an error
 	open := map[consumerID]bool{}
 	for stream, store := range streams {
 		for name, consumer := range fileConsumers(store) {

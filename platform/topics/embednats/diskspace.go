@@ -5,6 +5,8 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/weirstream/weir/platform/base/diskspace"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
@@ -35,7 +37,7 @@ func storageLimit(total, available int64) int64 {
 // taken returns the total size of all message blocks.
 func taken(storeDir string) (bytes int64) {
 	// A directory that changes concurrently or does not exist yet only makes the result less exact.
-	_ = filepath.WalkDir(filepath.Join(storeDir, "jetstream"), func(_ string, d fs.DirEntry, err error) error {
+	_ = filepath.WalkDir(filepath.Join(storeDir, server.JetStreamStoreDir), func(_ string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return nil //nolint:nilerr // see above
 		}

@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/raftmeta/journal"
 )
 
@@ -133,16 +134,16 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 
 // setBlockSizes lets streams start new blocks early, as slow ones do.
 func setBlockSizes(t *testing.T, s *Server, size uint64) {
-	stores, err := streamStores(s.launcher.get().GlobalAccount())
+	stores, err := filestore.Streams(s.launcher.get().GlobalAccount())
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, store := range stores {
-		f, err := asFileStore(store)
+		f, err := filestore.Of(store)
 		if err != nil {
 			t.Fatal(err)
 		}
-		f.setBlockSize(size)
+		f.SetBlockSize(size)
 	}
 }
 

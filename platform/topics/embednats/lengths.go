@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
@@ -40,7 +41,7 @@ func (l *lengthRecorder) run(ctx context.Context) {
 }
 
 func (l *lengthRecorder) step(ctx context.Context) error {
-	stores, _ := streamStores(l.guard.launcher.get().GlobalAccount()) // adaptBlockSizes reports an error
+	stores, _ := filestore.Streams(l.guard.launcher.get().GlobalAccount()) // adaptBlockSizes reports an error
 	seen := make(map[server.StreamStore]recordedStream, len(stores))
 	var state server.StreamState
 	for name, store := range stores {

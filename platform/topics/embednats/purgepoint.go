@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
@@ -21,7 +22,7 @@ func (s *Server) PurgePoint(stream string, wanted uint64) (point uint64, err err
 	if config == nil || config.SyncAlways {
 		return wanted, nil
 	}
-	dir := filepath.Join(config.StoreDir, server.DEFAULT_GLOBAL_ACCOUNT, "streams", stream, "msgs")
+	dir := filepath.Join(config.StoreDir, server.DEFAULT_GLOBAL_ACCOUNT, filestore.StreamsDir, stream, filestore.BlocksDir)
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		if _, ok := blockfile.Number(e.Name()); !ok {

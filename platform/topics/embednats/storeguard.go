@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/weirstream/weir/platform/base/maxprocs"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamindex"
 )
@@ -224,7 +225,7 @@ func (g *storeGuard) noteOpened() error {
 
 // streamStore returns nil unless a stream is open. NATS has no API for the state of a replica that is not the leader.
 func (g *storeGuard) streamStore(name string) server.StreamStore {
-	stream, _ := lookupStream(g.launcher.get().GlobalAccount(), name)
+	stream, _ := filestore.LookupStream(g.launcher.get().GlobalAccount(), name)
 	if s, ok := stream.(interface{ Store() server.StreamStore }); ok {
 		return s.Store()
 	}
@@ -314,7 +315,7 @@ func (g *storeGuard) isDeleted(store storecheck.Store) bool {
 		return true
 	}
 	if listing := g.inventory[store.Name()]; listing != nil && listing.Missing {
-		stream, enabled := lookupStream(g.launcher.get().GlobalAccount(), store.Name())
+		stream, enabled := filestore.LookupStream(g.launcher.get().GlobalAccount(), store.Name())
 		return enabled && stream == nil
 	}
 	return !store.Exists()

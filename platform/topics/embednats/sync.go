@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/maxprocs"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
@@ -95,7 +97,7 @@ func startSyncer(ctx context.Context, storeDir string, interval time.Duration, u
 
 func newSyncer(storeDir string, failed func(error)) *syncer {
 	return &syncer{
-		accounts: folder{path: filepath.Join(storeDir, "jetstream")}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
+		accounts: folder{path: filepath.Join(storeDir, server.JetStreamStoreDir)}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
 		again: []string{storeDir, filepath.Dir(storeDir)}, since: time.Now().Add(-settled), failed: failed, sync: syncFile, done: make(chan struct{}), wanted: make(chan struct{}, 1),
 		urgent: make(chan struct{}, 1), offline: func(string) bool { return false }, removed: func(storecheck.Store, []uint64) {},
 		unlinked: func() error { return nil },

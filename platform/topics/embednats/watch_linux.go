@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
@@ -19,9 +20,6 @@ type watch struct {
 
 // changes are the events that modify a directory or a file in it. The removal of the directory is reported too.
 const changes = unix.IN_MODIFY | unix.IN_CREATE | unix.IN_DELETE | unix.IN_MOVE | unix.IN_MOVE_SELF | unix.IN_ONLYDIR
-
-// indexFile is a summary that JetStream rebuilds from the blocks if it is missing, so its creation requires no sync.
-const indexFile = "index.db"
 
 // maxEvents is the number of events per round above which a stream is polled, so that it does not fill the kernel's queue.
 const maxEvents = 256
@@ -63,7 +61,7 @@ func (w *watch) events(poll func(*stream)) (written map[*stream]int, overflow bo
 			overflow = overflow || mask&unix.IN_Q_OVERFLOW != 0
 			end := unix.SizeofInotifyEvent + binary.NativeEndian.Uint32(event[12:])
 			name := unix.ByteSliceToString(event[unix.SizeofInotifyEvent:end])
-			if one := w.streams[id]; one != nil && (mask != unix.IN_CREATE || name != indexFile) && !w.count(id, mask, one) {
+			if one := w.streams[id]; one != nil && (mask != unix.IN_CREATE || name != filestore.IndexFile) && !w.count(id, mask, one) {
 				_, block := blockfile.Number(name)
 				one.renamed = one.renamed || block && mask&unix.IN_MOVED_TO != 0
 				poll(one)

@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"golang.org/x/sys/unix"
 
+	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 )
 
@@ -33,7 +34,7 @@ const (
 )
 
 // blockPath is the path of a message block in JetStream's directory. A leading dot marks a stream that is being deleted.
-var blockPath = []string{server.DEFAULT_GLOBAL_ACCOUNT, "streams", "[^.]*", "msgs", "*.blk"}
+var blockPath = []string{server.DEFAULT_GLOBAL_ACCOUNT, filestore.StreamsDir, "[^.]*", filestore.BlocksDir, "*" + blockfile.Suffix}
 
 // keepNewBlocksWriteThrough makes the file system sync each write to a block that has no message yet, until ctx ends.
 //
@@ -140,7 +141,7 @@ func (w *blockWatcher) handle(events []byte) (failure error) {
 func (w *blockWatcher) visit(path string) error {
 	relative, inside := strings.CutPrefix(path, w.root)
 	depth := strings.Count(relative, "/")
-	if inside && depth == streamDepth+1 && filepath.Base(path) == "obs" {
+	if inside && depth == streamDepth+1 && filepath.Base(path) == filestore.ConsumersDir {
 		return setConsumersWriteThrough(path)
 	}
 	if depth > 0 && inside {

@@ -1,4 +1,4 @@
-package embednats
+package filestore
 
 import (
 	"fmt"
@@ -9,15 +9,15 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// fileStore is the storage of a stream. NATS has no API for its block size, so this file reaches the private fields by
+// Store is the storage of a stream. NATS has no API for its block size, so this file reaches the private fields by
 // reflection. Each name and type is checked, and a NATS version with another layout yields an error. See ADR 194.
-type fileStore struct {
+type Store struct {
 	mu     *sync.RWMutex // guards config
 	config *server.FileStoreConfig
 }
 
-// streamStores returns the stores of an account's streams by name. It returns none while JetStream is disabled.
-func streamStores(account *server.Account) (map[string]server.StreamStore, error) {
+// Streams returns the stores of an account's streams by name. It returns none while JetStream is disabled.
+func Streams(account *server.Account) (map[string]server.StreamStore, error) {
 	var jetStream reflect.Value
 	err := readLocked(reflect.ValueOf(account), "js", reflect.Pointer, func(js reflect.Value) { jetStream = js.Elem() })
 	if err != nil || !jetStream.IsValid() {
@@ -42,10 +42,10 @@ func streamStores(account *server.Account) (map[string]server.StreamStore, error
 	return stores, err
 }
 
-// lookupStream returns a stream, which can be offline, or nil. enabled is false if JetStream was not running during the whole call.
-func lookupStream(account *server.Account, name string) (stream any, enabled bool) {
+// LookupStream returns a stream, which can be offline, or nil. enabled is false if JetStream was not running during the whole call.
+func LookupStream(account *server.Account, name string) (stream any, enabled bool) {
 	jetStream := func() (js reflect.Value) {
-		_ = readLocked(reflect.ValueOf(account), "js", reflect.Pointer, func(p reflect.Value) { js = p.Elem() }) // adaptBlockSizes reports another layout
+		_ = readLocked(reflect.ValueOf(account), "js", reflect.Pointer, func(p reflect.Value) { js = p.Elem() }) // Streams reports another layout
 		return js
 	}
 	before := jetStream()
@@ -61,29 +61,30 @@ func lookupStream(account *server.Account, name string) (stream any, enabled boo
 	return stream, err == nil && after.IsValid() && after.Addr().Equal(before.Addr())
 }
 
-// asFileStore requires a store of the type server.FileStorage.
-func asFileStore(store server.StreamStore) (f fileStore, err error) {
+// Of returns the settings of a store of the type server.FileStorage.
+func Of(store server.StreamStore) (f Store, err error) {
 	if f.mu, err = fieldAddress[sync.RWMutex](reflect.ValueOf(store), "mu"); err == nil {
 		f.config, err = fieldAddress[server.FileStoreConfig](reflect.ValueOf(store), "fcfg")
 	}
 	return f, err
 }
 
-func (f fileStore) readConfig() server.FileStoreConfig {
+// Config returns the current settings.
+func (f Store) Config() server.FileStoreConfig {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return *f.config
 }
 
-// setBlockSize sets the size beyond which the next write starts a new block. It does not affect existing blocks.
-func (f fileStore) setBlockSize(bytes uint64) {
+// SetBlockSize sets the size beyond which the next write starts a new block. It does not affect existing blocks.
+func (f Store) SetBlockSize(bytes uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.config.BlockSize = bytes
 }
 
-// setCacheExpiry sets how long new blocks stay in memory after their last use.
-func (f fileStore) setCacheExpiry(d time.Duration) {
+// SetCacheExpiry sets how long new blocks stay in memory after their last use.
+func (f Store) SetCacheExpiry(d time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.config.CacheExpire = d
