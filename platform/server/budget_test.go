@@ -47,7 +47,7 @@ func TestStateAboveAPipelinesMemoryLimitMovesToDiskAndSurvivesARestart(t *testin
 	publish("[15000,15000]")
 	eventually(t, "the status shows state on disk", func() bool {
 		status := run("pipeline", "status", "counts")
-		return strings.Contains(status, " of 32.0 MiB; ") && strings.Contains(status, "of state on disk")
+		return strings.Contains(status, " of 32 MiB; ") && strings.Contains(status, "of state on disk")
 	})
 	response, err := http.Get(worker.URL() + "/metrics") //nolint:noctx // a local test server
 	if err != nil {

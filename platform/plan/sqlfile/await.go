@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
@@ -58,7 +59,7 @@ var endpointOptions = withAccessOptions(map[string]func(c *endpoint.Config, valu
 })
 
 func setMillis(field *int64, value string) (expected string) {
-	d, ok := span(value)
+	d, ok := duration.ParseSQL(value)
 	if *field = d.Milliseconds(); !ok || d < time.Millisecond {
 		return "a duration such as '30 s'"
 	}

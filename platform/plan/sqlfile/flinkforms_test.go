@@ -11,22 +11,6 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
-func TestDurationsInFlinkSyntax(t *testing.T) {
-	for text, want := range map[string]time.Duration{
-		"1 hour": time.Hour, "30 Seconds": 30 * time.Second, "2 days": 48 * time.Hour, "5 min": 5 * time.Minute, "250": 250 * time.Millisecond,
-		"10 millis": 10 * time.Millisecond, "1.5 min": 90 * time.Second, "1h30m": 90 * time.Minute, "500us": 500 * time.Microsecond, "0": 0,
-	} {
-		if got, ok := span(text); got != want || !ok {
-			t.Errorf("%q is %v (%t), want %v", text, got, ok, want)
-		}
-	}
-	for _, text := range []string{"", "hour", "-1 s", "1 fortnight", "1.5", "999999999999 d"} {
-		if got, ok := span(text); ok {
-			t.Errorf("%q is accepted as %v", text, got)
-		}
-	}
-}
-
 func TestTimeZoneAsAnOffset(t *testing.T) {
 	for text, hours := range map[string]int{"GMT+08:00": 8, "GMT-11:00": -11, "GMT+00:00": 0, "GMT+10:00": 10, "GMT-13:00": -13, "UTC+2": 2} {
 		zone, err := timezone.Load(zoneName(text))

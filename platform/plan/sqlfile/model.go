@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/engine/operator/function/predict"
@@ -82,7 +83,7 @@ var predictSettings = map[string]modelOption{
 		return err == nil && n >= 1 && n <= endpoint.MaxConcurrency
 	}},
 	"timeout": {expected: "a duration such as '30 s'", set: func(c *predict.Config, v string) bool {
-		d, ok := span(v)
+		d, ok := duration.ParseSQL(v)
 		c.Endpoint.TimeoutMs, c.Endpoint.RetryTimeoutMs = d.Milliseconds(), d.Milliseconds()
 		return ok && d >= time.Millisecond
 	}},

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
@@ -94,7 +95,7 @@ var settings = map[string]func(o *options, value string) (hint string){
 		return ""
 	},
 	ttlOption: func(o *options, v string) string {
-		d, ok := span(v)
+		d, ok := duration.ParseSQL(v)
 		o.ttl = d.Milliseconds()
 		return wrongSpan(ok)
 	},
@@ -114,7 +115,7 @@ var settings = map[string]func(o *options, value string) (hint string){
 		return hint
 	},
 	"table.exec.emit.allow-lateness": func(o *options, v string) string {
-		d, ok := span(v)
+		d, ok := duration.ParseSQL(v)
 		o.lateness = d
 		return wrongSpan(ok)
 	},
@@ -136,17 +137,17 @@ var settings = map[string]func(o *options, value string) (hint string){
 		return ""
 	},
 	"execution.checkpointing.interval": func(o *options, v string) string {
-		d, ok := span(v)
+		d, ok := duration.ParseSQL(v)
 		o.checkpoint.Interval = d
 		return wrongSpan(ok)
 	},
 	"execution.checkpointing.min-pause": func(o *options, v string) string {
-		d, ok := span(v)
+		d, ok := duration.ParseSQL(v)
 		o.checkpoint.MinPause = d
 		return wrongSpan(ok)
 	},
 	"execution.checkpointing.timeout": func(o *options, v string) string {
-		d, ok := span(v)
+		d, ok := duration.ParseSQL(v)
 		o.checkpoint.Timeout = d
 		return wrongSpan(ok)
 	},
@@ -164,12 +165,12 @@ var settings = map[string]func(o *options, value string) (hint string){
 			o.checkpoint.SavepointInterval = pipelinespec.NoLimit
 			return ""
 		}
-		d, ok := span(v)
+		d, ok := duration.ParseSQL(v)
 		o.checkpoint.SavepointInterval = cmp.Or(d, pipelinespec.NoLimit)
 		return wrongSpan(ok)
 	},
 	"execution.checkpointing.savepoint-retention": func(o *options, v string) string { // Weir's own
-		d, ok := span(v)
+		d, ok := duration.ParseSQL(v)
 		o.checkpoint.SavepointRetention = d
 		return wrongSpan(ok)
 	},
@@ -196,7 +197,7 @@ var settings = map[string]func(o *options, value string) (hint string){
 			o.sleep = pipelinespec.NoLimit
 			return ""
 		}
-		d, ok := span(v)
+		d, ok := duration.ParseSQL(v)
 		if o.sleep = d; !ok || d < pipelinespec.LeastSleepAfter {
 			return "use never, or a duration of at least 1 s"
 		}

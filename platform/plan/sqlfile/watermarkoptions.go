@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -25,7 +26,7 @@ type watermarkOptions struct {
 
 // idleTimeout parses an idle timeout. As in Flink, zero disables idleness.
 func idleTimeout(value string) (time.Duration, bool) {
-	d, ok := span(value)
+	d, ok := duration.ParseSQL(value)
 	if d == 0 {
 		return neverIdle, ok
 	}

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/duration"
 )
 
 // settings holds the values of SET and SHOW, by lowercase name.
@@ -86,12 +88,8 @@ func (s settings) zone() *time.Location {
 
 // timeout returns the statement timeout, or 0 for none. The default unit is milliseconds.
 func (s settings) timeout() time.Duration {
-	value := strings.ReplaceAll(s["statement_timeout"], " ", "")
-	if n, err := strconv.Atoi(value); err == nil {
-		return time.Duration(n) * time.Millisecond
-	}
-	d, err := time.ParseDuration(strings.Replace(value, "min", "m", 1))
-	if err != nil {
+	d, valid := duration.ParseSQL(s["statement_timeout"])
+	if !valid {
 		return 0
 	}
 	return d

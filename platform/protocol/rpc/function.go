@@ -16,6 +16,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/gateway"
@@ -180,7 +181,7 @@ func (h *functionPages) send(w http.ResponseWriter, r *http.Request, namespace s
 func (h *functionPages) call(w http.ResponseWriter, r *http.Request, namespace string, m *weirv1.FunctionMessage) error {
 	q := &weirv1.CallRequest{Namespace: namespace, Message: m, IdempotencyKey: r.Header.Get(headerKey)}
 	if text := r.URL.Query().Get("timeout"); text != "" {
-		d, err := time.ParseDuration(text)
+		d, err := duration.Parse(text)
 		if err != nil || d < time.Millisecond {
 			return fmt.Errorf("invalid timeout %q: expected a duration such as 500ms or 5s: %w", text, catalog.ErrInvalid)
 		}

@@ -15,6 +15,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/gateway"
@@ -69,7 +70,7 @@ func optional[T any](c *call, name, expected string, parse func(string) (T, erro
 
 func (c *call) milliseconds(name string) (uint64, error) {
 	return optional(c, name, "a duration such as 500ms, 5s or 2h", func(text string) (uint64, error) {
-		d, err := time.ParseDuration(text)
+		d, err := duration.Parse(text)
 		if d < 0 {
 			err = strconv.ErrRange
 		}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/bytesize"
 	"github.com/weirstream/weir/platform/base/duration"
 )
 
@@ -219,7 +220,7 @@ func (v Values) set(name string, f *Field, raw json.RawMessage) (why string) {
 	case Size:
 		n, ok := whole(raw)
 		if isText {
-			n, ok = parseSize(text)
+			n, ok = bytesize.Parse(text)
 		}
 		if !ok {
 			return fmt.Sprintf("invalid size %s: expected a value such as \"64KiB\" or \"8MiB\"", raw)

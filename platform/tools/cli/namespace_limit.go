@@ -11,6 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+
+	"github.com/weirstream/weir/platform/base/bytesize"
 )
 
 func (a *app) namespaceLimit() *cobra.Command {
@@ -208,16 +210,10 @@ func (f *sizeFlag) String() string {
 func (f *sizeFlag) Type() string { return "SIZE" }
 
 func (f *sizeFlag) Set(text string) error {
-	number, unit := text, uint64(1)
-	for i, suffix := range []string{"KiB", "MiB", "GiB", "TiB"} {
-		if n, ok := strings.CutSuffix(text, suffix); ok {
-			number, unit = n, 1<<(10*(i+1))
-		}
-	}
-	n, err := strconv.ParseUint(number, 10, 64)
-	if err != nil || n > math.MaxInt64/unit {
+	n, ok := bytesize.Parse(text)
+	if !ok {
 		return fmt.Errorf("invalid size %q; use a value such as 4096, 64KiB, 200MiB or 2GiB", text)
 	}
-	*f = sizeFlag(n * unit)
+	*f = sizeFlag(n)
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/base/duration"
 )
 
 func (a *app) pipelineRestore() *cobra.Command {
@@ -147,7 +147,7 @@ func parsePastTime(text string, now time.Time) (time.Time, error) {
 		return now, nil
 	}
 	age := strings.TrimPrefix(strings.TrimSpace(strings.TrimSuffix(text, "ago")), "-")
-	if d, ok := sqlfile.ParseDuration(age); ok && (d == 0 || strings.Trim(age, "0123456789") != "") { // an age requires a unit
+	if d, ok := duration.ParseSQL(age); ok && (d == 0 || strings.Trim(age, "0123456789") != "") { // an age requires a unit
 		return now.Add(-d), nil
 	}
 	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04:05", time.DateTime, "2006-01-02 15:04", time.DateOnly} {

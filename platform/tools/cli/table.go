@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clipperhouse/displaywidth"
+	"github.com/dustin/go-humanize"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -91,13 +92,7 @@ func pairs(w io.Writer, p paint, namesAndValues ...string) error {
 }
 
 // count writes a number in groups of three: 1,234,567.
-func count(n uint64) string {
-	s := strconv.FormatUint(n, 10)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func count(n uint64) string { return humanize.Comma(int64(n)) }
 
 // many writes a number with its noun, which gets an s unless there is one.
 func many(n uint64, noun string) string {
@@ -108,18 +103,7 @@ func many(n uint64, noun string) string {
 }
 
 // size writes bytes with a binary unit.
-func size(n uint64) string {
-	const units = "KMGTPE"
-	if n < 1024 {
-		return strconv.FormatUint(n, 10) + " B"
-	}
-	v, u := float64(n), -1
-	for v >= 1024 && u < len(units)-1 {
-		v /= 1024
-		u++
-	}
-	return fmt.Sprintf("%.1f %ciB", v, units[u])
-}
+func size(n uint64) string { return humanize.IBytes(n) }
 
 // moment writes a time in UTC to the second; nothing for none.
 func moment(t *timestamppb.Timestamp) string {

@@ -29,7 +29,7 @@ hint:  start another worker
 }
 
 func TestSmallMemoryUsageIsNotShownAsZero(t *testing.T) {
-	for byteSeconds, want := range map[float64]string{0: "0 B·h", 3600 * 1536: "1.5 KiB·h", 3600 * 50 << 20: "50.0 MiB·h", 3600 << 30: "1.000 GiB·h"} {
+	for byteSeconds, want := range map[float64]string{0: "0 B·h", 3600 * 1536: "1.5 KiB·h", 3600 * 50 << 20: "50 MiB·h", 3600 << 30: "1.000 GiB·h"} {
 		if got := held(byteSeconds); got != want {
 			t.Errorf("%.0f byte-seconds are %q, want %q", byteSeconds, got, want)
 		}
