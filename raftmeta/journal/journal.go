@@ -1,5 +1,5 @@
 // Package journal implements a file of records, each of which is durable after one write and one sync. It is placed in front
-// of storage whose own syncs are more expensive, and is removed once that storage contains the records. See ADR 166.
+// of storage whose own syncs are more expensive, and is removed once that storage contains the records. See docs/internals/commits.md.
 //
 // Integers are little-endian. The salt is random, so that the data of a record cannot imitate another record.
 //

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Limits of the checkpoint log; see ADR 88.
+// Limits of the checkpoint log; see docs/internals/commits.md.
 const (
 	foldCheckEvery = 500 * time.Millisecond
 	// foldAtBytes is how much a pipeline can add to the log before it is folded ahead of the interval.

@@ -1,4 +1,4 @@
-// Package checkpointlog stores the objects of recent checkpoints in a JetStream stream; see ADR 88.
+// Package checkpointlog stores the objects of recent checkpoints in a JetStream stream; see docs/internals/commits.md.
 //
 // Each object has its own subject, and consists of one or more messages:
 //

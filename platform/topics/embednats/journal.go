@@ -29,7 +29,7 @@ const (
 	anchorBytes = 8
 )
 
-// streamJournal makes the small appends of all streams durable with one sync. See ADR 166.
+// streamJournal makes the small appends of all streams durable with one sync. See docs/internals/commits.md.
 //
 // A record contains the entries of one round: | name length 2 | data length 4 | offset 8 | name of the block | data |.
 // The data starts with the last anchorBytes that were already durable. An entry without data cancels the block's earlier

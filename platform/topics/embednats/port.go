@@ -34,7 +34,7 @@ const (
 )
 
 // clientPort accepts the clients in other processes, and relays each to an in-process connection of the server. The relays
-// hold acknowledgements until they are synced, and bound the memory of slow clients. See ADR 199.
+// hold acknowledgements until they are synced, and bound the memory of slow clients. See docs/internals/commits.md.
 type clientPort struct {
 	listener   net.Listener
 	pipe       func() (net.Conn, error)

@@ -1,5 +1,5 @@
 // Package wal is the write-ahead log of a blob directory. It stores small objects that are usually deleted within seconds,
-// at the cost of an append and a shared sync. Objects that live longer are moved to files of their own. See ADR 164.
+// at the cost of an append and a shared sync. Objects that live longer are moved to files of their own. See docs/internals/commits.md.
 //
 // One process writes the log. Any process can read it, and catches up with the files at every call.
 package wal
