@@ -3,13 +3,14 @@ package sqlfile
 import (
 	"time"
 
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // freshnessOf returns the freshness of a materialized table, or 0 for a view that is always kept current.
 func freshnessOf(s *syntax.CreateView) (freshness time.Duration, _ *syntax.Error) {
 	for _, o := range s.Options {
-		switch d, valid := span(o.Value); {
+		switch d, valid := duration.ParseSQL(o.Value); {
 		case o.Key != syntax.FreshnessOption:
 		case freshness != 0:
 			return 0, refuse(o, "remove the duplicate option", "the freshness of %s is specified more than once", last(s.Name))

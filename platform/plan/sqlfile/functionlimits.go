@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -27,7 +28,7 @@ func limitsOf(s *syntax.CreateFunction) (limits pipelinespec.FunctionLimits, _ *
 			expected = setCount(&limits.MemoryMiB, o.Value, maxMemoryMiB)
 		case key == "call_timeout":
 			var ok bool
-			if limits.CallTimeout, ok = span(o.Value); !ok || limits.CallTimeout < time.Millisecond || limits.CallTimeout > maxCallTimeout {
+			if limits.CallTimeout, ok = duration.ParseSQL(o.Value); !ok || limits.CallTimeout < time.Millisecond || limits.CallTimeout > maxCallTimeout {
 				expected = "a duration from '1 ms' to '1 min'"
 			}
 		default:

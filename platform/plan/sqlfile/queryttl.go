@@ -1,6 +1,7 @@
 package sqlfile
 
 import (
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -10,7 +11,7 @@ const viewTTLOption = "state.ttl"
 // viewTTL returns the TTL in the WITH clause of a materialized view, in the form of a hint.
 func (r *reader) viewTTL(s *syntax.CreateView) (ttl int64, _ *syntax.Error) {
 	for _, o := range s.Options {
-		d, valid := span(o.Value)
+		d, valid := duration.ParseSQL(o.Value)
 		switch {
 		case o.Key == viewBackfillOption, o.Key == syntax.FreshnessOption:
 		case o.Key != viewTTLOption && o.Key != ttlOption:

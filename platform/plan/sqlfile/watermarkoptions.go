@@ -40,9 +40,9 @@ func (w *watermarkOptions) set(o syntax.Option) *syntax.Error {
 	case "idle-timeout":
 		w.idle, ok = idleTimeout(o.Value)
 	case "alignment.max-drift":
-		w.maxDrift, ok = span(o.Value)
+		w.maxDrift, ok = duration.ParseSQL(o.Value)
 	case "alignment.update-interval": // alignment is checked before every batch
-		_, ok = span(o.Value)
+		_, ok = duration.ParseSQL(o.Value)
 	case "alignment.group": // each task aligns the partitions that it reads
 	case "emit.strategy": // the watermark follows every row that advances it
 		ok, hint = strings.EqualFold(o.Value, "on-event") || strings.EqualFold(o.Value, "on-periodic"), "use 'on-event' or 'on-periodic'"
