@@ -290,7 +290,7 @@ func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { retur
 
 func (r *reader) binder() *query.Binder {
 	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, BoundViews: r.boundViews, Options: query.Options{
-		Zone: r.options.zone, Once: r.options.once, Span: span, Strict: r.options.strict,
+		Zone: r.options.zone, Once: r.options.once, Span: duration.ParseSQL, Strict: r.options.strict,
 		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutValue: r.rejectInexactValue, RejectInexact: r.rejectInexact, Emit: r.options.windowEmit(), Sharing: r.sharing, Meter: r.meter,
 	}}
 }
