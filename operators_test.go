@@ -23,7 +23,7 @@ var (
 	// operatorUsers lists the files and directories that may name other operators, with the reason.
 	operatorUsers = map[string]string{
 		"platform/server/operators.go":      "supplies registry.Deps",
-		"platform/server/server.go":         "owns some of those dependencies",
+		"platform/server/executor.go":       "owns some of those dependencies",
 		"platform/service/shadow/replay.go": "supplies registry.Deps",
 		"platform/service/shadow/worker.go": "receives some of those dependencies",
 		"platform/tools/local":              "runs jobs, and replaces operators that call external systems",

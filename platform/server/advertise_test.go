@@ -10,7 +10,7 @@ func TestAnAdvertisedIPv6AddressGetsBrackets(t *testing.T) {
 		"10.0.0.1:7070":  "http://10.0.0.1:7070",
 		"weir-0:7070":    "http://weir-0:7070",
 	} {
-		if got := (&process{options: Options{Advertise: given}}).advertised(); got != want {
+		if got := (&node{options: Options{Advertise: given}}).advertised(); got != want {
 			t.Errorf("%s is advertised as %s, expected %s", given, got, want)
 		}
 	}

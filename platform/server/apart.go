@@ -14,12 +14,12 @@ const apartHint = "start every controller with the same values for --nats and --
 // apart names what this controller has for itself although it is one of several:
 // another that leads after it does not find it. It is not refused, since the
 // catalog holds, and a cluster is moved to a common log and store one step at a time.
-func (s *process) apart() string {
+func (c *controllerRole) apart() string {
 	var own []string
-	if s.singleNATS() {
+	if c.broker.singleNATS() {
 		own = append(own, "NATS server (--nats)")
 	}
-	if s.options.BlobURL == "" {
+	if c.options.BlobURL == "" {
 		own = append(own, "object store (--blob)")
 	}
 	if len(own) == 0 {
@@ -30,19 +30,19 @@ func (s *process) apart() string {
 }
 
 // warnApart says at the start what the doctor says later.
-func (s *process) warnApart() {
-	if text := s.apart(); text != "" && (len(s.options.RaftPeers) > 1 || s.options.AwaitJoin) {
-		s.log().Warn(text, "hint", apartHint)
+func (c *controllerRole) warnApart() {
+	if text := c.apart(); text != "" && (len(c.options.RaftPeers) > 1 || c.options.AwaitJoin) {
+		c.log().Warn(text, "hint", apartHint)
 	}
 }
 
-func (s *process) checkApart() rpc.Check {
+func (c *controllerRole) checkApart() rpc.Check {
 	return rpc.Check{Name: "controllers", Do: func(context.Context) ([]rpc.Finding, error) {
-		members, err := s.node.Members()
+		members, err := c.raft.Members()
 		if err != nil {
 			return nil, err
 		}
-		if text := s.apart(); text != "" && len(members) > 1 {
+		if text := c.apart(); text != "" && len(members) > 1 {
 			return []rpc.Finding{{Severity: rpc.Error, Text: text, Hint: apartHint}}, nil
 		}
 		return []rpc.Finding{{Severity: rpc.OK, Text: fmt.Sprintf("%d", len(members))}}, nil

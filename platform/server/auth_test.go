@@ -30,7 +30,7 @@ func TestANewClusterAcceptsExternallyGeneratedTokens(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, there := s.node.View().Token(token.ID); !there || got.Role != role || got.Hash != token.Hash() {
+			if got, there := s.controller().raft.View().Token(token.ID); !there || got.Role != role || got.Hash != token.Hash() {
 				t.Errorf("%s: %+v, %v", role, got, there)
 			}
 		}

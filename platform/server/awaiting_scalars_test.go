@@ -38,7 +38,7 @@ func TestInlineFunctionsAwaitEndpoints(t *testing.T) {
 			function := fmt.Sprintf("CREATE FUNCTION shout(s STRING) RETURNS STRING LANGUAGE %s AS $$%s$$ "+
 				"WITH ('endpoint.api.url' = '%s', 'endpoint.api.headers.X-Prefix' = '-');\n", l.name, l.body, api.URL)
 			query := func(sql string) (rows []string, err error) {
-				err = s.queries.Run(t.Context(), &weirv1.RunQueryRequest{Sql: function + sql}, func(r *weirv1.RunQueryResponse) error {
+				err = s.controller().services.queries.Run(t.Context(), &weirv1.RunQueryRequest{Sql: function + sql}, func(r *weirv1.RunQueryResponse) error {
 					if rows = append(rows, r.GetRows()...); r.GetReason() != "" {
 						return errors.New(r.GetReason())
 					}
@@ -52,7 +52,7 @@ func TestInlineFunctionsAwaitEndpoints(t *testing.T) {
 				t.Errorf("got %s and %v, want %s", got, err, want)
 			}
 			reader := auth.With(t.Context(), auth.Principal{Role: catalog.RoleRead})
-			if err := s.queries.Run(reader, &weirv1.RunQueryRequest{Sql: function + "SELECT shout(s)" + from}, nil); !strings.Contains(fmt.Sprint(err), "call models or HTTP endpoints") {
+			if err := s.controller().services.queries.Run(reader, &weirv1.RunQueryRequest{Sql: function + "SELECT shout(s)" + from}, nil); !strings.Contains(fmt.Sprint(err), "call models or HTTP endpoints") {
 				t.Errorf("a read token: %v", err)
 			}
 			mu.Lock()
@@ -70,7 +70,7 @@ func TestInlineFunctionsAwaitEndpoints(t *testing.T) {
 			const pipeline = "SET 'pipeline.name' = 'p'; CREATE TABLE t (s STRING) WITH ('connector' = 'datagen', 'rows-per-second' = '1');" +
 				"CREATE TABLE o (s STRING) WITH ('connector' = 'blackhole'); INSERT INTO o SELECT shout(s) FROM "
 			apply := func(file string) error {
-				_, err := s.pipelines.Deploy.Apply(t.Context(), &weirv1.ApplyPipelineRequest{File: file})
+				_, err := s.controller().services.pipelines.Deploy.Apply(t.Context(), &weirv1.ApplyPipelineRequest{File: file})
 				return err
 			}
 			if err := apply(function + "SET 'pipeline.name' = 'counts';" +

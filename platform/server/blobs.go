@@ -1,12 +1,10 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -19,8 +17,10 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 	"github.com/weirstream/weir/platform/store/blob/cacheblob"
 	"github.com/weirstream/weir/platform/store/blob/fileblob"
-	"github.com/weirstream/weir/platform/store/blob/httpblob"
 	"github.com/weirstream/weir/platform/store/blob/meterblob"
+	"github.com/weirstream/weir/platform/store/blob/tierblob"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
 // probeLimit is how long a store may take to show at the start that it works.
@@ -34,32 +34,65 @@ const remoteInterval = 10 * time.Second
 // ask that. Deleting is the controllers' own.
 const blobsPath = auth.InternalPath + "blobs/"
 
-// openBlobs opens where objects are, and tries it: what is wrong with a bucket
-// is said at the start and not by the first checkpoint.
-func (s *process) openBlobs(ctx context.Context) error {
-	store, distant, err := s.openStore(ctx)
-	if err != nil {
-		return err
+// objectStore is the object store of a controller or a worker, with the layers on top of it.
+type objectStore struct {
+	*node
+	url    string // the store of the controllers, even if this process accesses it through them
+	remote bool   // this process accesses the store over the network
+
+	store  *meterblob.Store // without any cache
+	files  *fileblob.Store  // nil unless the store is a directory
+	bucket *bucket.Store    // nil unless the store is a bucket
+	cache  *cacheblob.Store // nil unless the store is remote and cached
+	tier   *tierblob.Store  // adds the checkpoint log; nil unless url is remote
+	blobs  blob.Store       // the top layer
+
+	manifests snapshot.ManifestCache
+}
+
+// open opens the store at its URL and tests it, so that a misconfigured bucket fails the start instead of a checkpoint.
+func (s *objectStore) open(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	var store blob.Store
+	if dir, ok := strings.CutPrefix(s.url, folderScheme); ok && filepath.IsAbs(dir) {
+		store, err = fileblob.Open(dir) // a path can contain characters that are invalid in a URL
+	} else {
+		store, err = bloburl.Open(ctx, s.url, bloburl.Options{})
 	}
-	s.blobFiles, _ = store.(*fileblob.Store)
-	s.store = meterblob.New(store)
-	s.blobs, s.remoteBlobs = s.store, distant
+	if err != nil {
+		return fmt.Errorf("cannot open the blob store: %w", err)
+	}
+	// A full store must not prevent the start, because only a running server can free up space in it.
+	if err := blob.Probe(ctx, store); err != nil && !errors.Is(err, blob.ErrFull) {
+		return errors.Join(fmt.Errorf("the blob store %s is not usable: %w", shownURL(s.url), err), store.Close())
+	}
+	s.use(store, bloburl.Remote(s.url))
+	return nil
+}
+
+// use takes ownership of an open store.
+func (s *objectStore) use(store blob.Store, remote bool) {
+	s.files, _ = store.(*fileblob.Store)
 	s.bucket, _ = store.(*bucket.Store)
-	if !distant || s.options.CacheBytes < 0 {
+	s.store = meterblob.New(store)
+	s.blobs, s.remote = s.store, remote
+	s.shutdown.add(stepObjectStore, s.store.Close)
+}
+
+// openCache adds the object cache to a remote store. The cache reads missing objects from origin.
+func (s *objectStore) openCache(origin blob.Store) error {
+	if !s.remote || s.options.CacheBytes < 0 {
 		return nil
 	}
-	far := blob.Store(s.store)
-	if s.bucket != nil && !s.options.has(RoleController) {
-		far = &nearManifests{far, s.throughControllers()}
-	}
-	dir, err := blobCacheDir(s.options.DataDir, s.clusterBlobURL())
+	dir, err := blobCacheDir(s.options.DataDir, s.url)
 	if err != nil {
 		return err
 	}
 	elastic := s.options.has(RoleWorker) && s.options.CachePercent > 0
-	cache, err := cacheblob.Open(far, dir, cacheblob.Options{Elastic: elastic, MaxBytes: s.options.CacheBytes, Log: s.options.Log.With("part", "cache")})
+	cache, err := cacheblob.Open(origin, dir, cacheblob.Options{Elastic: elastic, MaxBytes: s.options.CacheBytes, Log: s.options.Log.With("part", "cache")})
 	if err != nil {
-		return err // Close closes the store
+		return err
 	}
 	if s.cache, s.blobs = cache, cache; elastic {
 		s.fitCache(math.MaxInt64)
@@ -67,66 +100,8 @@ func (s *process) openBlobs(ctx context.Context) error {
 	return nil
 }
 
-// openStore opens the store itself, and tells whether it is far away.
-func (s *process) openStore(ctx context.Context) (store blob.Store, distant bool, err error) {
-	address := s.blobURL()
-	if !s.options.has(RoleController) {
-		address = s.about.BlobURL
-		if !s.reachable(address) {
-			return s.openThroughControllers(ctx, address)
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, probeLimit)
-	defer cancel()
-	if dir, ok := strings.CutPrefix(address, folderScheme); ok && filepath.IsAbs(dir) {
-		store, err = fileblob.Open(dir) // as it stands: a folder's name may have what a URL's may not
-	} else {
-		store, err = bloburl.Open(ctx, address, bloburl.Options{})
-	}
-	if err != nil {
-		return nil, false, fmt.Errorf("cannot open the blob store: %w", err)
-	}
-	// A full store must not prevent the start, because only a running server can free up space in it.
-	if err := blob.Probe(ctx, store); err != nil && !errors.Is(err, blob.ErrFull) {
-		return nil, false, errors.Join(fmt.Errorf("the blob store %s is not usable: %w", shownURL(address), err), store.Close())
-	}
-	return store, bloburl.Remote(address), nil
-}
-
-func (s *process) throughControllers() blob.Store {
-	return httpblob.Open(func() string { return s.client.URL() + blobsPath }, s.toControllers)
-}
-
-// openThroughControllers opens what only the controllers have.
-func (s *process) openThroughControllers(ctx context.Context, address string) (blob.Store, bool, error) {
-	far := s.throughControllers()
-	if _, err := far.Stat(ctx, "weir-probe/none"); !errors.Is(err, blob.ErrNotFound) {
-		return nil, false, fmt.Errorf("cannot access the object store %s, either locally or through the controllers: %w; check that the controllers run the same "+
-			"version, or use a shared object store with --blob", shownURL(address), err)
-	}
-	s.log().Info("the object store's directory is not on this machine; accessing it through the controllers", "store", shownURL(address))
-	return far, true, nil
-}
-
-// reachable says whether a process that is no controller gets to their objects by itself.
-func (s *process) reachable(address string) bool {
-	if bloburl.Remote(address) {
-		return true
-	}
-	dir, ok := strings.CutPrefix(address, folderScheme)
-	if !ok {
-		return false
-	}
-	mark, err := os.ReadFile(filepath.Join(dir, markName))
-	// The controller could not read the private files of another user, such as root.
-	return err == nil && string(mark) == s.about.Cluster && ownsFile(filepath.Join(dir, markName))
-}
-
 // blobNumbers are what this process asks of the store.
-func (s *process) blobNumbers() (out metrics.Blobs) {
-	if s.store == nil {
-		return out
-	}
+func (s *objectStore) blobNumbers() (out metrics.Blobs) {
 	for _, n := range s.store.Numbers() {
 		o := metrics.BlobOperation{Name: n.Operation, Count: n.Count, Errors: n.Errors, Bytes: n.Bytes, Seconds: n.Seconds, Within: map[float64]uint64{}}
 		for class, within := range n.Within {
@@ -145,49 +120,11 @@ func (s *process) blobNumbers() (out metrics.Blobs) {
 	return out
 }
 
-// checkServed tells what workers cost that do not see the folder of objects.
-func (s *process) checkServed() rpc.Check {
-	return rpc.Check{Name: "objects", Do: func(context.Context) ([]rpc.Finding, error) {
-		if s.served == nil {
-			return []rpc.Finding{{Severity: rpc.OK, Text: "every process accesses the object store directly"}}, nil
-		}
-		var bytes uint64
-		for _, n := range s.served.Numbers() {
-			bytes += n.Bytes
-		}
-		if bytes == 0 {
-			return []rpc.Finding{{Severity: rpc.OK, Text: "all workers access " + shownURL(s.blobURL()) + " directly"}}, nil
-		}
-		return []rpc.Finding{{Severity: rpc.OK, Text: fmt.Sprintf("workers without direct access to %s use this controller as a proxy: %d MiB transferred since it started", shownURL(s.blobURL()), bytes>>20),
-			Hint: "set --blob to an object storage bucket so that workers can access objects directly"}}, nil
-	}}
-}
-
 const folderScheme = "file://"
 
-// blobURL names the store of a controller.
-func (s *process) blobURL() string {
-	if s.options.BlobURL != "" {
-		return s.options.BlobURL
-	}
-	return folderScheme + filepath.Join(s.options.DataDir, "blobs")
-}
-
-// clusterBlobURL returns the store that the controllers use, also in a worker.
-func (s *process) clusterBlobURL() string { return cmp.Or(s.about.BlobURL, s.blobURL()) }
-
-// blobDir is the store's folder; empty if it is none.
-func (s *process) blobDir() string {
-	dir, ok := strings.CutPrefix(s.blobURL(), folderScheme)
-	if !ok {
-		return ""
-	}
-	return dir
-}
-
 // checkpointInterval is that of pipelines whose file names none.
-func (s *process) checkpointInterval() time.Duration {
-	if bloburl.Remote(s.clusterBlobURL()) {
+func (s *objectStore) checkpointInterval() time.Duration {
+	if bloburl.Remote(s.url) {
 		return remoteInterval
 	}
 	return 0
@@ -198,3 +135,10 @@ func shownURL(address string) string {
 	shown, _, _ := strings.Cut(address, "?")
 	return shown
 }
+
+// holdArchives stores the archives of tiered topics here. They bypass the cache, from which a backfill would evict all state.
+func (s *objectStore) holdArchives(client *natsClient) {
+	jetstream.SetArchiveStore(client.conn, s.store)
+}
+
+func (s *objectStore) checkAccess() rpc.Check { return rpc.CheckBlobs(s.store, shownURL(s.url)) }

@@ -26,7 +26,7 @@ func TestAStoreThatDoesNotWorkIsSaidAtTheStart(t *testing.T) {
 func TestTheStoreSetsHowOftenCheckpointsAreTaken(t *testing.T) {
 	t.Parallel()
 	for address, want := range map[string]time.Duration{"": 0, "file:///x": 0, "s3://b?region=x": 10 * time.Second, "gs://b": 10 * time.Second} {
-		s := &process{options: Options{DataDir: "/d", BlobURL: address}}
+		s := newController(&node{options: Options{DataDir: "/d", BlobURL: address}}).objects
 		if got := s.checkpointInterval(); got != want {
 			t.Errorf("%q: %s, want %s", address, got, want)
 		}

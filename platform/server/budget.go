@@ -21,64 +21,64 @@ import (
 const natsCacheTenths = 3
 
 // openBudget creates the memory budget of the process and the directory for spill files.
-func (s *process) openBudget() error {
-	s.memory = memory.NewRoot(memory.Budget(s.options.MemoryBytes))
-	s.clients = admission.NewPool(s.options.MemoryBytes, s.memory)
-	if err := os.MkdirAll(s.spillDir(), 0o700); err != nil {
+func (n *node) openBudget() error {
+	n.memory = memory.NewRoot(memory.Budget(n.options.MemoryBytes))
+	n.clients = admission.NewPool(n.options.MemoryBytes, n.memory)
+	if err := os.MkdirAll(n.spillDir(), 0o700); err != nil {
 		return fmt.Errorf("cannot create the spill directory: %w", err)
 	}
-	if s.options.OwnsProcess {
-		stop := memory.Watch(s.options.MemoryBytes, s.memory)
+	if n.options.OwnsProcess {
+		stop := memory.Watch(n.options.MemoryBytes, n.memory)
 		go func() {
-			<-s.closing
+			<-n.closing
 			stop()
 		}()
-		if !s.options.Unmetered { // an unmetered function would block the only thread
-			go maxprocs.Adapt(s.closing, procstats.CPUTime)
+		if !n.options.Unmetered { // an unmetered function would block the only thread
+			go maxprocs.Adapt(n.closing, procstats.CPUTime)
 		}
 	}
 	return nil
 }
 
-func (s *process) spillDir() string { return filepath.Join(s.options.DataDir, "cache", "spill") }
+func (n *node) spillDir() string { return filepath.Join(n.options.DataDir, "cache", "spill") }
 
 // pipelineAccount opens the memory account of a pipeline, whose name is qualified by its namespace.
-func (s *process) pipelineAccount(pipeline string) *memory.Account {
+func (wk *workerRole) pipelineAccount(pipeline string) *memory.Account {
 	namespace, name, qualified := strings.Cut(pipeline, "/")
 	if !qualified { // state is preloaded on a worker that does not know the pipeline yet
-		return s.memory.Child(memory.Pipeline, pipeline, 0)
+		return wk.memory.Child(memory.Pipeline, pipeline, 0)
 	}
-	return s.memory.Namespace(namespace).Child(memory.Pipeline, name, 0)
+	return wk.memory.Namespace(namespace).Child(memory.Pipeline, name, 0)
 }
 
-func (s *process) memoryNumbers() *metrics.Memory {
-	root := s.memory.Usage()
+func (n *node) memoryNumbers() *metrics.Memory {
+	root := n.memory.Usage()
 	out := &metrics.Memory{
-		ProcessLimit: s.options.MemoryBytes, Budget: metrics.Reservation{Used: root.Used, Limit: root.Limit}, Namespaces: map[string]metrics.NamespaceMemory{},
+		ProcessLimit: n.options.MemoryBytes, Budget: metrics.Reservation{Used: root.Used, Limit: root.Limit}, Namespaces: map[string]metrics.NamespaceMemory{},
 	}
 	for _, namespace := range root.Children {
 		if len(namespace.Children) == 0 {
 			continue
 		}
-		n := metrics.NamespaceMemory{Reservation: metrics.Reservation{Used: namespace.Used, Limit: namespace.Limit}, Pipelines: map[string]metrics.Reservation{}}
+		ns := metrics.NamespaceMemory{Reservation: metrics.Reservation{Used: namespace.Used, Limit: namespace.Limit}, Pipelines: map[string]metrics.Reservation{}}
 		for _, job := range namespace.Children {
 			if job.Scope == memory.Query {
-				n.Queries += job.Used
+				ns.Queries += job.Used
 				continue
 			}
-			other := n.Pipelines[job.Name] // state that is preloaded for its next attempt has an account of its own
-			n.Pipelines[job.Name] = metrics.Reservation{Used: other.Used + job.Used, Limit: max(other.Limit, job.Limit)}
+			other := ns.Pipelines[job.Name] // state that is preloaded for its next attempt has an account of its own
+			ns.Pipelines[job.Name] = metrics.Reservation{Used: other.Used + job.Used, Limit: max(other.Limit, job.Limit)}
 		}
-		out.Namespaces[namespace.Name] = n
+		out.Namespaces[namespace.Name] = ns
 	}
 	return out
 }
 
 // checkMemory reports the pipelines that are near their memory limits, or else the budget of this process.
-func (s *process) checkMemory() rpc.Check {
+func (c *controllerRole) checkMemory() rpc.Check {
 	return rpc.Check{Name: "memory", Do: func(context.Context) (found []rpc.Finding, _ error) {
-		for p := range s.node.View().Pipelines("") {
-			if text := s.pipelines.Status.MemoryWarning(p); text != "" {
+		for p := range c.raft.View().Pipelines("") {
+			if text := c.services.pipelines.Status.MemoryWarning(p); text != "" {
 				found = append(found, rpc.Finding{Severity: rpc.Warning, Text: catalog.Key(p.Namespace, p.Name) + ": " + text, Hint: diagnose.MemoryHint})
 			}
 		}
@@ -86,6 +86,6 @@ func (s *process) checkMemory() rpc.Check {
 			return found, nil
 		}
 		return []rpc.Finding{{Severity: rpc.OK, Text: fmt.Sprintf("the memory limit of this process is %s, and %s of its budget of %s is reserved",
-			memory.FormatBytes(s.options.MemoryBytes), memory.FormatBytes(s.memory.Used()), memory.FormatBytes(memory.Budget(s.options.MemoryBytes)))}}, nil
+			memory.FormatBytes(c.options.MemoryBytes), memory.FormatBytes(c.memory.Used()), memory.FormatBytes(memory.Budget(c.options.MemoryBytes)))}}, nil
 	}}
 }

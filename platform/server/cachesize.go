@@ -17,7 +17,7 @@ const cacheSizeInterval = time.Second
 
 // fitCache sets the capacity of the object cache to its share of the space that other files leave, and returns its size.
 // room is that space within the disk limit.
-func (s *process) fitCache(room int64) int64 {
+func (s *objectStore) fitCache(room int64) int64 {
 	_, free := diskspace.Of(s.options.DataDir)
 	share := min(room, free+s.cache.Numbers().Bytes) / 100 * int64(s.options.CachePercent)
 	s.cache.Resize(max(share, min(cmp.Or(s.options.CacheBytes, cacheblob.DefaultMaxBytes), room/2)))
@@ -26,7 +26,7 @@ func (s *process) fitCache(room int64) int64 {
 
 // manageDiskSpace returns the limit for the state store, which then sizes the object cache. Without a limit, it starts a
 // goroutine for that.
-func (s *process) manageDiskSpace(running context.Context) disk.Limit {
+func (s *objectStore) manageDiskSpace(running context.Context) disk.Limit {
 	limit := disk.Limit{Dir: s.options.DataDir, Bytes: s.options.DiskBytes}
 	switch {
 	case s.cache == nil || !s.options.has(RoleWorker):

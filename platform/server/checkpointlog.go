@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/weirstream/weir/platform/protocol/rpc"
@@ -15,14 +14,14 @@ import (
 
 const shutdownFoldTimeout = 5 * time.Second
 
-// openCheckpointLog adds the checkpoint log to a remote store. It sends no request.
-func (s *process) openCheckpointLog() error {
-	if !bloburl.Remote(s.clusterBlobURL()) {
+// openCheckpointLog adds the checkpoint log to a remote store. It sends no request. readOnly can be nil.
+func (s *objectStore) openCheckpointLog(client *natsClient, clusterID func() string, readOnly func() error) error {
+	if !bloburl.Remote(s.url) {
 		return nil
 	}
 	log, err := checkpointlog.New(checkpointlog.Options{
-		Conn: s.conn, Disk: s.logDisk, Cluster: s.cluster, Strict: s.options.Durability == Strict, SyncsAlways: s.natsSyncsAlways(),
-		ReadOnly: s.checkSharedLog,
+		Conn: client.conn, Disk: client.disk, Cluster: clusterID, Strict: s.options.Durability == Strict, SyncsAlways: client.syncsAlways,
+		ReadOnly: readOnly,
 	})
 	if err != nil {
 		return fmt.Errorf("cannot open the checkpoint log: %w", err)
@@ -34,39 +33,19 @@ func (s *process) openCheckpointLog() error {
 
 // foldCheckpoints copies the last checkpoints from an external NATS to the bucket at a shutdown, so that a copy of the data
 // directory and the bucket is complete.
-func (s *process) foldCheckpoints() {
-	if s.controller == nil || s.tier == nil || s.nats != nil || !s.node.Leads() || s.foreignStore() != nil {
+func (c *controllerRole) foldCheckpoints() {
+	if c.objects.tier == nil || c.broker.embedded != nil || !c.raft.Leads() || c.ownership.foreignStore() != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownFoldTimeout)
 	defer cancel()
-	if err := s.controller.FoldAll(ctx); err != nil {
-		s.log().Warn("some checkpoints remain only in the checkpoint log, so a copy of the data directory cannot restore them", "error", err)
-	}
-}
-
-// clusterID returns a function that returns the cluster's ID, which may not exist yet when a process starts.
-func (s *process) clusterID() func() string {
-	if s.node != nil {
-		return func() string { return s.node.View().Settings.ClusterID }
-	}
-	var mu sync.Mutex
-	id := s.about.Cluster
-	return func() string {
-		mu.Lock()
-		defer mu.Unlock()
-		if id == "" {
-			ctx, cancel := context.WithTimeout(context.Background(), announceLimit)
-			defer cancel()
-			about, _ := s.client.About(ctx) // without an ID, the access to the log fails and is retried
-			id = about.Cluster
-		}
-		return id
+	if err := c.services.scheduler.FoldAll(ctx); err != nil {
+		c.log().Warn("some checkpoints remain only in the checkpoint log, so a copy of the data directory cannot restore them", "error", err)
 	}
 }
 
 // checkCheckpointLog reports why a cluster with a bucket does not take checkpoints on demand.
-func (s *process) checkCheckpointLog() rpc.Check {
+func (s *objectStore) checkCheckpointLog() rpc.Check {
 	return rpc.Check{Name: "checkpoint log", Do: func(context.Context) ([]rpc.Finding, error) {
 		finding := rpc.Finding{Severity: rpc.OK, Text: "checkpoints do not wait for the bucket"}
 		switch err := s.tier.Err(); {
@@ -80,7 +59,7 @@ func (s *process) checkCheckpointLog() rpc.Check {
 }
 
 // uncachedBlobs returns a store that reads every object from where it is stored.
-func (s *process) uncachedBlobs() blob.Store {
+func (s *objectStore) uncachedBlobs() blob.Store {
 	if s.tier == nil {
 		return s.store
 	}

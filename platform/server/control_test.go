@@ -18,7 +18,7 @@ import (
 )
 
 func (a *application) job(name string) catalog.Job {
-	p, _ := a.node.View().PipelineNamed("default", name)
+	p, _ := a.controller().raft.View().PipelineNamed("default", name)
 	return p.Job
 }
 
@@ -74,7 +74,7 @@ func TestABackfillRebuildsAPipelineWhoseCheckpointIsLost(t *testing.T) {
 			a.publish(`{"k":"a"}`, `{"k":"b"}`)
 			a.await("SELECT n FROM totals", "[[2]]")
 			a.run(0, "savepoint create counts")
-			p, _ := a.node.View().PipelineNamed("default", "counts")
+			p, _ := a.controller().raft.View().PipelineNamed("default", "counts")
 			lost := a.objectsOf(p.UID)
 			a.stop()
 			for _, name := range lost {

@@ -26,19 +26,17 @@ const (
 )
 
 // openOrigin starts to track whether a controller's data directory is a copy.
-func (s *process) openOrigin() error {
-	if s.node == nil {
-		return nil
-	}
-	o := dirorigin.Options{Run: rand.Text(), StoreID: storeID(s.options.BlobURL), Clock: s.options.Clock}
-	if s.nats == nil {
-		registry, err := newOriginRegistry(s.conn, s.cluster, o.Run)
+func (own *ownership) openOrigin() error {
+	o := dirorigin.Options{Run: rand.Text(), StoreID: storeID(own.options.BlobURL), Clock: own.options.Clock}
+	if !own.nats.embedded {
+		registry, err := newOriginRegistry(own.nats.conn, own.raft.clusterID, o.Run)
 		if err != nil {
 			return fmt.Errorf("cannot respond to copies of the data directory: %w", err)
 		}
-		o.Registry, o.RegistryID = registry, dirorigin.Digest(embednats.Public(s.options.NATSURL)+" "+s.options.NATSDomain)
+		o.Registry, o.RegistryID = registry, dirorigin.Digest(embednats.Public(own.options.NATSURL)+" "+own.options.NATSDomain)
 	}
-	s.origin = dirorigin.Open(s.options.DataDir, o)
+	own.origin = dirorigin.Open(own.options.DataDir, o)
+	own.shutdown.do(stepOrigin, own.closeOrigin)
 	return nil
 }
 
@@ -53,43 +51,43 @@ func storeID(blobURL string) string {
 
 // singleController reports whether the data directory holds the only catalog. With several controllers, a copied
 // directory is a member's new disk.
-func (s *process) singleController() bool {
-	members, err := s.node.Members()
+func (own *ownership) singleController() bool {
+	members, err := own.raft.Members()
 	return err != nil || len(members) == 1
 }
 
 // checkOrigin updates the status of the data directory. With renew, the original also outdates its existing copies. It
 // reports whether the check was complete.
-func (s *process) checkOrigin(ctx context.Context, renew bool) bool {
+func (own *ownership) checkOrigin(ctx context.Context, renew bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, quickClaimTimeout)
 	defer cancel()
-	before := s.origin.Status()
+	before := own.origin.Status()
 	var err error
 	switch {
-	case !s.singleController():
-		err = s.origin.Adopt()
-	case s.node.View().Settings.ClusterID == "":
+	case !own.singleController():
+		err = own.origin.Adopt()
+	case own.raft.View().Settings.ClusterID == "":
 	case renew:
-		err = s.origin.Renew(ctx)
+		err = own.origin.Renew(ctx)
 	default:
-		err = s.origin.Check(ctx)
+		err = own.origin.Check(ctx)
 	}
 	if err != nil { // neither a full disk nor an unavailable NATS may stop the server
-		s.log().Debug("cannot check whether the data directory is a copy; the check will be retried", "error", err)
+		own.log().Debug("cannot check whether the data directory is a copy; the check will be retried", "error", err)
 	}
-	after := s.origin.Status()
+	after := own.origin.Status()
 	if before.Copy != nil && after.Copy == nil {
-		s.log().Info("the data directory was moved or has replaced the original, and keeps the original's streams and replication slots")
+		own.log().Info("the data directory was moved or has replaced the original, and keeps the original's streams and replication slots")
 	}
-	if warning := s.restoreWarning(); warning != "" && before.Restore != after.Restore {
-		s.log().Warn(warning)
+	if warning := own.restoreWarning(); warning != "" && before.Restore != after.Restore {
+		own.log().Warn(warning)
 	}
 	return err == nil
 }
 
 // watchOrigin renews the directory's claim after the catalog has changed, and looks for new evidence while the directory
 // counts as a copy. An idle original sends no request.
-func (s *process) watchOrigin(ctx context.Context) {
+func (own *ownership) watchOrigin(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
 	for renewed := uint64(0); ; {
@@ -98,77 +96,76 @@ func (s *process) watchOrigin(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if revision := s.node.View().Revision; (revision != renewed || s.copiedCatalog() != nil) && s.checkOrigin(ctx, true) {
+		if revision := own.raft.View().Revision; (revision != renewed || own.copiedCatalog() != nil) && own.checkOrigin(ctx, true) {
 			renewed = revision
 		}
 	}
 }
 
-// closeOrigin outdates the copies that were made while the server ran.
-func (s *process) closeOrigin() {
-	if s.origin == nil {
-		return
+// renewOrigin outdates the copies that were made while the server ran.
+func (own *ownership) renewOrigin() {
+	if own.nats.conn.IsConnected() {
+		own.checkOrigin(context.Background(), true)
 	}
-	if s.rest != nil && s.conn.IsConnected() {
-		s.checkOrigin(context.Background(), true)
-	}
-	if err := s.origin.Close(); err != nil {
-		s.log().Warn("cannot record the shutdown in the data directory", "error", err)
+}
+
+func (own *ownership) closeOrigin() {
+	if err := own.origin.Close(); err != nil {
+		own.log().Warn("cannot record the shutdown in the data directory", "error", err)
 	}
 }
 
 // verifyOwner is called before an external resource is deleted. It returns an error if the store is foreign, and
 // updates the result of copiedCatalog.
-func (s *process) verifyOwner(ctx context.Context) error {
-	s.checkOrigin(ctx, false)
-	return s.verifyStore(ctx)
+func (own *ownership) verifyOwner(ctx context.Context) error {
+	own.checkOrigin(ctx, false)
+	return own.verifyStore(ctx)
 }
 
 // copiedCatalog returns nil unless the whole catalog is a copy.
-func (s *process) copiedCatalog() *dirorigin.Copy {
-	if s.origin == nil {
-		return nil
-	}
-	if c := s.origin.Status().Copy; c != nil && s.singleController() {
+func (own *ownership) copiedCatalog() *dirorigin.Copy {
+	if c := own.origin.Status().Copy; c != nil && own.singleController() {
 		return c
 	}
 	return nil
 }
 
 // yieldsStore reports whether the running original uses the same object store.
-func (s *process) yieldsStore() bool { return s.origin.Status().YieldsStore && s.singleController() }
+func (own *ownership) yieldsStore() bool {
+	return own.origin.Status().YieldsStore && own.singleController()
+}
 
 // streamOwner returns the IDs that mark this cluster's streams. The embedded NATS is copied together with the catalog.
-func (s *process) streamOwner() topics.Owner {
-	o := topics.Owner{ID: s.node.View().Settings.ClusterID}
-	if c := s.copiedCatalog(); c != nil && s.nats == nil {
+func (own *ownership) streamOwner() topics.Owner {
+	o := topics.Owner{ID: own.raft.View().Settings.ClusterID}
+	if c := own.copiedCatalog(); c != nil && !own.nats.embedded {
 		o.ID, o.CopiedAt = o.ID+"/"+c.ID, c.Detected
-	} else if former := s.origin.Status().FormerID; former != "" {
+	} else if former := own.origin.Status().FormerID; former != "" {
 		o.FormerID = o.ID + "/" + former
 	}
 	return o
 }
 
 // checkSharedLog returns an error if the checkpoint log may also be that of the original, whose objects look like garbage here.
-func (s *process) checkSharedLog() error {
-	if s.nats == nil && s.copiedCatalog() != nil {
+func (own *ownership) checkSharedLog() error {
+	if !own.nats.embedded && own.copiedCatalog() != nil {
 		return errors.New("the checkpoint log is read-only, because the data directory is a copy; " + takeoverHint)
 	}
 	return nil
 }
 
 // checkInherited returns an error if the pipeline also exists in the directory that this one is a copy of.
-func (s *process) checkInherited(p *catalog.Pipeline) error {
-	if c := s.copiedCatalog(); c != nil && time.UnixMicro(p.Created).Before(c.Detected) {
+func (own *ownership) checkInherited(p *catalog.Pipeline) error {
+	if c := own.copiedCatalog(); c != nil && time.UnixMicro(p.Created).Before(c.Detected) {
 		return errors.New("the data directory is a copy, and the original may still use these resources")
 	}
 	return nil
 }
 
 // restoreWarning returns an empty string unless the data directory has recently replaced a newer one.
-func (s *process) restoreWarning() string {
-	r := s.origin.Status().Restore
-	if r == nil || s.options.Clock().Sub(r.Detected) > restoreWarningPeriod || !s.singleController() {
+func (own *ownership) restoreWarning() string {
+	r := own.origin.Status().Restore
+	if r == nil || own.options.Clock().Sub(r.Detected) > restoreWarningPeriod || !own.singleController() {
 		return ""
 	}
 	const effect = "pipelines continue from their older checkpoints, and fail if an exactly-once sink already contains later output"
@@ -180,14 +177,14 @@ func (s *process) restoreWarning() string {
 }
 
 // withOriginFindings adds warnings to a check if the data directory is a copy or was restored.
-func (s *process) withOriginFindings(check rpc.Check) rpc.Check {
+func (own *ownership) withOriginFindings(check rpc.Check) rpc.Check {
 	do := check.Do
 	check.Do = func(ctx context.Context) ([]rpc.Finding, error) {
-		if s.copiedCatalog() != nil {
-			s.checkOrigin(ctx, false)
+		if own.copiedCatalog() != nil {
+			own.checkOrigin(ctx, false)
 		}
 		findings, err := do(ctx)
-		if c := s.copiedCatalog(); c != nil {
+		if c := own.copiedCatalog(); c != nil {
 			cause, hint := "is a copy, and the original has run since the copy was made", takeoverHint
 			if !c.Confirmed {
 				cause = "was copied or moved from " + c.Origin.Path + ", and the original may still be in use"
@@ -196,7 +193,7 @@ func (s *process) withOriginFindings(check rpc.Check) rpc.Check {
 			text := "the data directory " + cause + ", so this server does not delete the original's external NATS streams and replication slots"
 			findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: text, Hint: hint})
 		}
-		if warning := s.restoreWarning(); warning != "" {
+		if warning := own.restoreWarning(); warning != "" {
 			findings = append(findings, rpc.Finding{Severity: rpc.Warning, Text: warning, Hint: "check at-least-once destinations for duplicates; this warning ends after 24 hours"})
 		}
 		return findings, err

@@ -83,10 +83,10 @@ func TestACopyNeitherNeedsNorChangesTheCheckpointLog(t *testing.T) {
 	original.check(err)
 	eventually(t, "a checkpoint is only in the log", func() bool {
 		original.publish(`{"k":"a"}`)
-		p, _ := original.node.View().PipelineNamed("default", "counts")
+		p, _ := original.controller().raft.View().PipelineNamed("default", "counts")
 		return p.Job.Unfolded()
 	})
-	node := original.node
+	node := original.controller().raft.Node
 	original.stop()
 	if p, _ := node.View().PipelineNamed("default", "counts"); p.Job.Unfolded() {
 		t.Errorf("after the shutdown, checkpoint %d is not in the bucket", p.Job.Last.ID)
@@ -95,12 +95,12 @@ func TestACopyNeitherNeedsNorChangesTheCheckpointLog(t *testing.T) {
 	original.check(os.CopyFS(copied, os.DirFS(original.dir)))
 
 	drill := startWithStore(t, copied, o)
-	log := drill.tier.Log()
+	log := drill.controller().objects.tier.Log()
 	if log.Append(drill.ctx, blob.LogName("probe"), nil) == nil || log.Delete(drill.ctx, []string{blob.LogName("probe")}) == nil {
 		t.Error("the copy can change the checkpoint log")
 	}
 	drill.run(0, "store claim --takeover")
-	eventually(t, "the new owner uses the log", drill.tier.Available)
+	eventually(t, "the new owner uses the log", drill.controller().objects.tier.Available)
 }
 
 func externalNATS(t *testing.T) Options {
@@ -154,7 +154,7 @@ func TestAMovedDataDirectoryBehavesLikeTheOriginal(t *testing.T) {
 		t.Errorf("the moved directory reports:\n%s", out)
 	}
 	e.untilSlots(0)
-	eventually(t, "the checkpoint log is used", moved.tier.Available)
+	eventually(t, "the checkpoint log is used", moved.controller().objects.tier.Available)
 }
 
 func TestACloneOfAnIdleClusterStopsInsteadOfTheOriginal(t *testing.T) {
@@ -173,7 +173,7 @@ func TestACloneOfAnIdleClusterStopsInsteadOfTheOriginal(t *testing.T) {
 	if _, _, exit := weir(t, clone.URL(), "topic", "delete", "events"); exit == 0 {
 		t.Error("the clone deleted a topic")
 	}
-	if err := clone.owner.Renew(clone.ctx); err == nil {
+	if err := clone.controller().ownership.owner.Renew(clone.ctx); err == nil {
 		t.Error("the clone claimed the store")
 	}
 	production.run(0, "pipeline resume counts")
@@ -181,7 +181,7 @@ func TestACloneOfAnIdleClusterStopsInsteadOfTheOriginal(t *testing.T) {
 	production.await("SELECT n FROM totals", "[[3]]")
 	production.stop()
 	clone.run(0, "store claim --takeover")
-	clone.check(clone.owner.Renew(clone.ctx))
+	clone.check(clone.controller().ownership.owner.Renew(clone.ctx))
 }
 
 func TestARestoredDataDirectoryReportsOldStreamsAndRepeatedOutput(t *testing.T) {
@@ -193,7 +193,7 @@ func TestARestoredDataDirectoryReportsOldStreamsAndRepeatedOutput(t *testing.T) 
 	a.check(os.CopyFS(backup, os.DirFS(a.dir)))
 	a = startWithStore(t, a.dir, o)
 	a.run(0, "topic create later")
-	_, err := a.conn.Request("later.key", []byte("{}"), time.Minute)
+	_, err := a.controller().nats.conn.Request("later.key", []byte("{}"), time.Minute)
 	a.check(err)
 	a.stop()
 	a.check(errors.Join(os.RemoveAll(a.dir), os.Rename(backup, a.dir)))
@@ -218,13 +218,13 @@ func TestARestoredDataDirectoryDoesNotRepeatOutput(t *testing.T) {
 	const payouts = "CREATE TABLE payouts (id BIGINT) WITH ('connector' = 'topic', 'topic' = 'payouts', 'format' = 'json');"
 	const query = payouts + "SELECT id FROM payouts ORDER BY id"
 	a.apply("pay", payouts+"INSERT INTO payouts SELECT id FROM events", false)
-	js, err := jsdomain.New(a.conn)
+	js, err := jsdomain.New(a.controller().nats.conn)
 	a.check(err)
 	_, err = js.CreateStream(a.ctx, jetstream.StreamConfig{Name: "external"})
 	a.check(err)
 	a.apply("copy", "CREATE TABLE copies (id BIGINT) WITH ('connector' = 'nats', 'url' = '"+o.NATSURL+"', 'subject' = 'external', 'format' = 'json'); INSERT INTO copies SELECT id FROM events", false)
 	awaitCopies := func(want uint64) {
-		js, err := jsdomain.New(a.conn)
+		js, err := jsdomain.New(a.controller().nats.conn)
 		a.check(err)
 		eventually(t, "the nats sink has published", func() bool {
 			s, err := js.Stream(a.ctx, "external")

@@ -33,7 +33,7 @@ func TestOnlyListedNamespacesUseTheServersCredentials(t *testing.T) {
 	}))
 	defer bucket.Close()
 	try := func(s *process, options string) string {
-		r, err := s.trials().Run(t.Context(), &weirv1.TryConnectorsRequest{File: "SET 'pipeline.name' = 'p'; CREATE TABLE t (m STRING) WITH ('connector' = 'file', 'format' = 'raw', " +
+		r, err := s.controller().trials().Run(t.Context(), &weirv1.TryConnectorsRequest{File: "SET 'pipeline.name' = 'p'; CREATE TABLE t (m STRING) WITH ('connector' = 'file', 'format' = 'raw', " +
 			options + "); CREATE TABLE o (m STRING) WITH ('connector' = 'blackhole'); INSERT INTO o SELECT m FROM t;"})
 		if err != nil || len(r.GetTrials()) == 0 {
 			t.Fatal(r, err)
@@ -85,10 +85,10 @@ func TestPipelinesAndTablesRejectTheSameCredentials(t *testing.T) {
 			"a hint":          source + "CREATE TABLE h (a INT) WITH ('connector' = 'http', 'url' = 'http://localhost/'); INSERT INTO h /*+ OPTIONS(" + option + ") */ SELECT a FROM s;",
 			"a pipeline file": "pipeline: p\nsources: {in: {connector: datagen, columns: \"a:int32\"}}\nsinks: {out: {input: in, connector: http, options: {" + field + "}}}\n",
 		} {
-			_, _, err := s.pipelines.Deploy.PlanFile(t.Context(), "default", text)
+			_, _, err := s.controller().services.pipelines.Deploy.PlanFile(t.Context(), "default", text)
 			check(what, err)
 		}
-		_, err := s.definitions.Define(t.Context(), &weirv1.DefineTablesRequest{Sql: table})
+		_, err := s.controller().services.definitions.Define(t.Context(), &weirv1.DefineTablesRequest{Sql: table})
 		check("a persistent table", err)
 	}
 	if found := frontend.Credentials([]byte("pipeline: p\nsources: {in: {topic: a}}\nsinks: {out: {input: in, topic: b}}\n" +
@@ -105,19 +105,19 @@ func TestAStoredCredentialDoesNotBlockItsPipeline(t *testing.T) {
 			"CREATE TABLE h (a INT) WITH ('connector' = 'http', 'url' = 'http://localhost/', 'headers.%s' = '%s'); INSERT INTO h SELECT a FROM s;", header, value)
 	}
 	apply := func(text string) (*weirv1.ApplyPipelineResponse, error) {
-		return s.pipelines.Deploy.Apply(ctx, &weirv1.ApplyPipelineRequest{File: text, Stopped: true})
+		return s.controller().services.pipelines.Deploy.Apply(ctx, &weirv1.ApplyPipelineRequest{File: text, Stopped: true})
 	}
 	if _, err := apply(script("X-Team", "hunter2")); err != nil {
 		t.Fatal(err)
 	}
 	// Replace the text as if an earlier release had stored it.
 	stored := script("Authorization", "hunter2")
-	p, _ := s.node.View().PipelineNamed("default", "p")
+	p, _ := s.controller().raft.View().PipelineNamed("default", "p")
 	revision := p.Current
 	revision.Spec = jobgraph.DigestOf([]byte(stored))
-	_, err := s.blobs.Put(ctx, objects.File(revision.Spec), strings.NewReader(stored))
+	_, err := s.controller().objects.blobs.Put(ctx, objects.File(revision.Spec), strings.NewReader(stored))
 	if err == nil {
-		_, err = s.node.Propose(ctx, &catalog.ApplyPipeline{At: 1, Namespace: "default", Name: "p", Revision: revision})
+		_, err = s.controller().raft.Propose(ctx, &catalog.ApplyPipeline{At: 1, Namespace: "default", Name: "p", Revision: revision})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -48,9 +48,9 @@ func TestWorkflowsAndUnreadMessagesAreKept(t *testing.T) {
 	}
 	expectStored := func(want uint64) {
 		t.Helper()
-		a.check(a.pipelines.TrimMessages(a.ctx))
-		topic, _ := a.topics.Topic("default", "flows-messages")
-		if s, err := jetstream.Stand(a.ctx, a.conn, topic); err != nil || s.Messages != want || topic.MaxAge != 0 {
+		a.check(a.controller().services.pipelines.TrimMessages(a.ctx))
+		topic, _ := a.controller().services.topics.Topic("default", "flows-messages")
+		if s, err := jetstream.Stand(a.ctx, a.controller().nats.conn, topic); err != nil || s.Messages != want || topic.MaxAge != 0 {
 			t.Fatalf("%d messages are stored for %s, want %d without a maximum age: %v", s.Messages, topic.MaxAge, want, err)
 		}
 	}
@@ -62,7 +62,7 @@ func TestWorkflowsAndUnreadMessagesAreKept(t *testing.T) {
 	send("second", "signal")
 	awaitWorkflow("second")
 	expectFailure(t, a.URL(), "test/script/first", "pipeline", "delete", "flows")
-	if p, _ := a.node.View().PipelineNamed("default", "flows"); !pipelines.Runs(p) {
+	if p, _ := a.controller().raft.View().PipelineNamed("default", "flows"); !pipelines.Runs(p) {
 		t.Error("the rejected deletion has stopped the pipeline")
 	}
 
@@ -70,7 +70,7 @@ func TestWorkflowsAndUnreadMessagesAreKept(t *testing.T) {
 	send("third", "signal")
 	expectFailure(t, a.URL(), "unread messages", "pipeline", "delete", "flows")
 	earlier := &catalog.SetTopicRetention{Namespace: "default", Name: "flows-messages", Retention: catalog.Retention{MaxAgeMs: (7 * 24 * time.Hour).Milliseconds()}}
-	must(a.node.Propose(a.ctx, earlier))
+	must(a.controller().raft.Propose(a.ctx, earlier))
 	expectStored(3)
 	ahead.Store(int64(8 * 24 * time.Hour))
 	expectStored(1)

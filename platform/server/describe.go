@@ -15,36 +15,36 @@ import (
 
 // describeSource infers the columns of a source. The options choose the server that receives the namespace's secrets,
 // so the caller must be allowed to deploy pipelines.
-func (s *process) describeSource(ctx context.Context, namespace, kind string, options json.RawMessage) (connector.Description, error) {
+func (c *controllerRole) describeSource(ctx context.Context, namespace, kind string, options json.RawMessage) (connector.Description, error) {
 	if role := auth.From(ctx).Role; role != catalog.RoleDeploy && role != catalog.RoleAdmin {
 		return connector.Description{}, fmt.Errorf("schema inference requires the %s role", catalog.RoleDeploy)
 	}
 	if kind == connectors.Topic {
-		return s.describeTopic(ctx, namespace, options)
+		return c.describeTopic(ctx, namespace, options)
 	}
-	d, err := connectors.Describe(ctx, s.environment(), namespace, kind, options)
+	d, err := connectors.Describe(ctx, c.exec.environment(), namespace, kind, options)
 	if err != nil {
-		return d, errors.New(s.hidden.Text(connector.Plain(err)))
+		return d, errors.New(c.hidden.Text(connector.Plain(err)))
 	}
 	return d, nil
 }
 
-func (s *process) describeTopic(ctx context.Context, namespace string, options json.RawMessage) (d connector.Description, err error) {
+func (c *controllerRole) describeTopic(ctx context.Context, namespace string, options json.RawMessage) (d connector.Description, err error) {
 	var source struct{ Topic string }
 	if err := json.Unmarshal(options, &source); err != nil {
 		return d, err
 	}
-	return s.topics.DescribeTable(ctx, namespace, source.Topic)
+	return c.services.topics.DescribeTable(ctx, namespace, source.Topic)
 }
 
-func (s *process) checkDestination(ctx context.Context, namespace string, sink *jobgraph.Operator) error {
-	return s.trials().CheckDestination(ctx, namespace, sink)
+func (c *controllerRole) checkDestination(ctx context.Context, namespace string, sink *jobgraph.Operator) error {
+	return c.trials().CheckDestination(ctx, namespace, sink)
 }
 
-func (s *process) hasRows(ctx context.Context, namespace string, sink *jobgraph.Operator) bool {
-	return s.trials().HasRows(ctx, namespace, sink)
+func (c *controllerRole) hasRows(ctx context.Context, namespace string, sink *jobgraph.Operator) bool {
+	return c.trials().HasRows(ctx, namespace, sink)
 }
 
-func (s *process) countPending(ctx context.Context, p *catalog.Pipeline, sink *jobgraph.Operator) (int, error) {
-	return s.trials().CountPending(ctx, p, sink)
+func (c *controllerRole) countPending(ctx context.Context, p *catalog.Pipeline, sink *jobgraph.Operator) (int, error) {
+	return c.trials().CountPending(ctx, p, sink)
 }

@@ -71,7 +71,7 @@ func TestDoctorReportsTheProblemsOfOtherProcesses(t *testing.T) {
 	if out := controller.run(1, "doctor"); !strings.Contains(out, "worker w1: disk:") {
 		t.Errorf("the worker's disk is not reported:\n%s", out)
 	}
-	found, _ := controller.checkCatchUp(controller.node.View().Revision + 1000).Do(t.Context())
+	found, _ := controller.controller().raft.checkCatchUp(controller.controller().raft.View().Revision + 1000).Do(t.Context())
 	if len(found) != 1 || found[0].Severity != rpc.Error {
 		t.Errorf("a controller that does not reach the leader's revision reports %v", found)
 	}

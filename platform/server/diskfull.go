@@ -38,24 +38,24 @@ type fullDisks struct {
 }
 
 // ownDiskFull reports whether the disk of this process's NATS server is full. It is cheap enough for each request.
-func (s *process) ownDiskFull() bool {
-	d := &s.fullDisks
+func (b *broker) ownDiskFull() bool {
+	d := &b.fullDisks
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.free <= ampleFreeBytes || time.Since(d.checked) > diskCheckInterval {
-		d.total, d.free = diskspace.Of(filepath.Join(s.options.DataDir, "nats"))
+		d.total, d.free = diskspace.Of(filepath.Join(b.options.DataDir, "nats"))
 		d.checked = time.Now()
 	}
-	return d.total > 0 && (d.free < minFreeBytes || d.free < lowFreeBytes && s.natsTrouble() != "")
+	return d.total > 0 && (d.free < minFreeBytes || d.free < lowFreeBytes && b.embedded.Trouble() != "")
 }
 
 // diskFull reports whether the only disk is full, or whether full disks leave a cluster without a majority.
-func (s *process) diskFull() bool {
-	own := s.ownDiskFull()
-	if !s.options.clustersNATS() {
+func (b *broker) diskFull() bool {
+	own := b.ownDiskFull()
+	if !b.options.clustersNATS() {
 		return own
 	}
-	full, d := 0, &s.fullDisks
+	full, d := 0, &b.fullDisks
 	if own {
 		full++
 	}
@@ -66,34 +66,34 @@ func (s *process) diskFull() bool {
 		}
 	}
 	d.mu.Unlock()
-	return full > 1 || full == 1 && s.nats.Peers() < embednats.ClusterSize-1
+	return full > 1 || full == 1 && b.embedded.Peers() < embednats.ClusterSize-1
 }
 
 // shareDiskState exchanges the reports of full disks with the other servers of a cluster, until ctx is canceled.
-func (s *process) shareDiskState(ctx context.Context) {
-	if !s.options.clustersNATS() {
+func (b *broker) shareDiskState(ctx context.Context) {
+	if !b.options.clustersNATS() {
 		return
 	}
-	d := &s.fullDisks
-	reports, err := s.conn.Subscribe(fullDiskSubject, func(m *nats.Msg) {
+	d := &b.fullDisks
+	reports, err := b.nats.conn.Subscribe(fullDiskSubject, func(m *nats.Msg) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if d.others == nil {
 			d.others = map[string]time.Time{}
 		}
 		maps.DeleteFunc(d.others, func(_ string, at time.Time) bool { return time.Since(at) > fullReportLifetime })
-		if name := string(m.Data); name != s.options.NodeID && len(d.others) < embednats.ClusterSize {
+		if name := string(m.Data); name != b.options.NodeID && len(d.others) < embednats.ClusterSize {
 			d.others[name] = time.Now()
 		}
 	})
 	if err != nil {
-		s.log().Warn("cannot receive the disk state of the other servers", "error", err)
+		b.log().Warn("cannot receive the disk state of the other servers", "error", err)
 		return
 	}
 	defer func() { _ = reports.Unsubscribe() }() // fails only on a closed connection
 	for backoff.Sleep(ctx, fullReportInterval) {
-		if s.ownDiskFull() {
-			_ = s.conn.Publish(fullDiskSubject, []byte(s.options.NodeID)) // the report is repeated
+		if b.ownDiskFull() {
+			_ = b.nats.conn.Publish(fullDiskSubject, []byte(b.options.NodeID)) // the report is repeated
 		}
 	}
 }

@@ -38,14 +38,14 @@ func (d damageFindings) or(format string, args ...any) []rpc.Finding {
 }
 
 // checkStreams reports the damage that the embedded NATS servers have found. With full, they first read all streams.
-func (s *process) checkStreams(full bool) rpc.Check {
+func (b *broker) checkStreams(full bool) rpc.Check {
 	name, success := "streams", "no damage has been found in %d stream replicas; weir doctor --full reads them"
 	if full {
 		name, success = "stored topics", "%d stream replicas are intact"
 	}
 	return rpc.Check{Name: name, Full: full, Do: func(ctx context.Context) ([]rpc.Finding, error) {
 		var found damageFindings
-		defects, replicas, err := s.nats.Defects(ctx, full)
+		defects, replicas, err := b.embedded.Defects(ctx, full)
 		for _, d := range defects {
 			switch {
 			case d.Behind:
@@ -71,27 +71,27 @@ func (s *process) checkStreams(full bool) rpc.Check {
 }
 
 // checkStoredTopics verifies the records in NATS. An external server can only be asked to deliver them.
-func (s *process) checkStoredTopics() rpc.Check {
-	if s.nats != nil {
-		return s.checkStreams(true)
+func (b *broker) checkStoredTopics() rpc.Check {
+	if b.embedded != nil {
+		return b.checkStreams(true)
 	}
 	return rpc.Check{Name: "stored topics", Full: true, Do: func(ctx context.Context) ([]rpc.Finding, error) {
-		found, count := s.eachShard("check the disk and the log of the NATS server, and restore the stream from a backup", func(shard jetstream.Topic) error {
-			return jetstream.VerifyStream(ctx, s.conn, shard)
+		found, count := b.eachShard("check the disk and the log of the NATS server, and restore the stream from a backup", func(shard jetstream.Topic) error {
+			return jetstream.VerifyStream(ctx, b.nats.conn, shard)
 		})
 		return found.or("one replica of each of %d streams is readable", count), nil
 	}}
 }
 
 // checkHistory verifies the archives of the tiered topics.
-func (s *process) checkHistory() rpc.Check {
+func (b *broker) checkHistory() rpc.Check {
 	return rpc.Check{Name: "stored history", Full: true, Do: func(ctx context.Context) ([]rpc.Finding, error) {
 		var total int64
-		found, _ := s.eachShard("restore the object from a backup or an earlier version in the object store", func(shard jetstream.Topic) error {
+		found, _ := b.eachShard("restore the object from a backup or an earlier version in the object store", func(shard jetstream.Topic) error {
 			if shard.Tiering == nil {
 				return nil
 			}
-			bytes, err := jetstream.VerifyArchive(ctx, s.conn, shard)
+			bytes, err := jetstream.VerifyArchive(ctx, b.nats.conn, shard)
 			total += bytes
 			return err
 		})
@@ -100,11 +100,11 @@ func (s *process) checkHistory() rpc.Check {
 }
 
 // eachShard collects the errors of verify, except those of topics that have been deleted in the meantime.
-func (s *process) eachShard(hint string, verify func(jetstream.Topic) error) (found damageFindings, count int) {
-	for t := range s.node.View().Topics("") {
+func (b *broker) eachShard(hint string, verify func(jetstream.Topic) error) (found damageFindings, count int) {
+	for t := range b.raft.View().Topics("") {
 		for _, shard := range topics.Convert(t).Shards() {
 			err := verify(shard)
-			now, exists := s.node.View().Topic(t.Namespace, t.Name)
+			now, exists := b.raft.View().Topic(t.Namespace, t.Name)
 			if count++; err != nil && exists && now.Incarnation == t.Incarnation {
 				found.add(hint, "topic %s: %v", catalog.Key(t.Namespace, t.Name), err)
 			}
@@ -114,14 +114,14 @@ func (s *process) eachShard(hint string, verify func(jetstream.Topic) error) (fo
 }
 
 // checkCatalogFiles verifies this controller's copy of the catalog.
-func (s *process) checkCatalogFiles() rpc.Check {
+func (rn *raftNode) checkCatalogFiles() rpc.Check {
 	return rpc.Check{Name: "catalog files", Do: func(context.Context) ([]rpc.Finding, error) {
 		var found damageFindings
 		hint := "run weir backup create now, because the controller may not start again; see docs/operate/damaged-data.md"
-		if s.options.clustersNATS() {
+		if rn.options.clustersNATS() {
 			hint = "restart this server, which then copies the catalog from the others"
 		}
-		if err := s.node.Verify(); err != nil {
+		if err := rn.Verify(); err != nil {
 			found.add(hint, "%v", err)
 		}
 		return found.or("the Raft log and the newest snapshot are intact"), nil
@@ -153,16 +153,16 @@ func definitionObjects(view *catalog.State) map[string]catalog.Digest {
 }
 
 // checkDefinitions verifies the objects that are named by their content.
-func (s *process) checkDefinitions() rpc.Check {
+func (c *controllerRole) checkDefinitions() rpc.Check {
 	return rpc.Check{Name: "stored definitions", Full: true, Do: func(ctx context.Context) ([]rpc.Finding, error) {
 		var found damageFindings
-		digests := definitionObjects(s.node.View())
+		digests := definitionObjects(c.raft.View())
 		for _, name := range slices.Sorted(maps.Keys(digests)) {
-			content, err := blob.ReadRange(ctx, s.store, name, 0, -1)
+			content, err := blob.ReadRange(ctx, c.objects.store, name, 0, -1)
 			if err == nil && sha256.Sum256(content) != [sha256.Size]byte(digests[name]) {
 				err = errors.New("digest mismatch")
 			}
-			if err != nil && definitionObjects(s.node.View())[name] == digests[name] {
+			if err != nil && definitionObjects(c.raft.View())[name] == digests[name] {
 				found.add("restore the object from a backup, or apply the pipeline or push the module again", "object %s: %v", name, err)
 			}
 		}

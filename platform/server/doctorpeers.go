@@ -30,17 +30,17 @@ type peer struct {
 }
 
 // checkPeers connects to every controller and worker the way the cluster does.
-func (s *process) checkPeers() rpc.Check {
+func (cp *clusterPeers) checkPeers() rpc.Check {
 	return rpc.Check{Name: "peers", Do: func(ctx context.Context) ([]rpc.Finding, error) {
-		if s.trust == nil && s.tls == nil {
+		if cp.trust == nil && cp.tls == nil {
 			return []rpc.Finding{{Severity: rpc.OK, Text: "single controller without TLS"}}, nil
 		}
-		peers, err := s.peers()
+		peers, err := cp.list()
 		if err != nil {
 			return nil, err
 		}
 		found := make([]rpc.Finding, len(peers))
-		eachPeer(peers, func(i int, p peer) { found[i] = s.checkPeer(ctx, p) })
+		eachPeer(peers, func(i int, p peer) { found[i] = cp.checkPeer(ctx, p) })
 		if found = slices.DeleteFunc(found, func(f rpc.Finding) bool { return f.Severity == rpc.OK }); len(found) > 0 {
 			return found, nil
 		}
@@ -48,45 +48,45 @@ func (s *process) checkPeers() rpc.Check {
 	}}
 }
 
-// peers lists the workers in other processes and, if there are several, the controllers. This controller is included,
+// list returns the workers in other processes and, if there are several, the controllers. This controller is included,
 // because the others are probably configured like it. Unresponsive controllers are left to the catalog check.
-func (s *process) peers() ([]peer, error) {
-	members, err := s.node.Members()
+func (cp *clusterPeers) list() ([]peer, error) {
+	members, err := cp.raft.Members()
 	if err != nil {
 		return nil, err
 	}
 	var peers []peer
-	view := s.node.View()
+	view := cp.raft.View()
 	for _, m := range members {
 		p := peer{name: "controller " + m.ID}
-		if m.ID == s.options.NodeID {
-			p.url = s.advertised()
+		if m.ID == cp.options.NodeID {
+			p.url = cp.advertised()
 		} else if n, ok := view.Node(m.ID); ok {
-			p.url, p.forwards = n.HTTPAddress, s.node.Leads()
+			p.url, p.forwards = n.HTTPAddress, cp.raft.Leads()
 		}
 		if len(members) > 1 && m.Silent.IsZero() {
 			peers = append(peers, p)
 		}
 	}
 	for w := range view.Workers() {
-		if w.Address != "" && w.Address != s.advertised() && !slices.ContainsFunc(peers, func(p peer) bool { return p.url == w.Address }) {
+		if w.Address != "" && w.Address != cp.advertised() && !slices.ContainsFunc(peers, func(p peer) bool { return p.url == w.Address }) {
 			peers = append(peers, peer{name: "worker " + w.ID, url: w.Address})
 		}
 	}
 	return peers, nil
 }
 
-func (s *process) checkPeer(ctx context.Context, p peer) rpc.Finding {
+func (cp *clusterPeers) checkPeer(ctx context.Context, p peer) rpc.Finding {
 	hint := "check the process's log, its --advertise address and the network"
-	if s.tls != nil {
+	if cp.tls != nil {
 		hint += "; " + trustHint
 	}
 	if p.url == "" {
 		return rpc.Finding{Severity: rpc.Warning, Text: p.name + " has not registered with the leader; the process has just started or cannot connect to the leader's API", Hint: hint}
 	}
-	if err := s.ping(ctx, p.url); err != nil {
-		if u, invalid := url.Parse(p.url); invalid == nil && u.Scheme == "https" && s.trust != nil {
-			if problem := s.trust.Why(ctx, u.Host, err); problem != nil {
+	if err := cp.ping(ctx, p.url); err != nil {
+		if u, invalid := url.Parse(p.url); invalid == nil && u.Scheme == "https" && cp.trust != nil {
+			if problem := cp.trust.Why(ctx, u.Host, err); problem != nil {
 				return rpc.Finding{Severity: rpc.Error, Text: fmt.Sprintf("TLS connection to %s failed: %v", p.name, problem), Hint: trustHint}
 			}
 		}
@@ -95,7 +95,7 @@ func (s *process) checkPeer(ctx context.Context, p peer) rpc.Finding {
 	if p.forwards { // the call returns to this controller, which tests the opposite direction
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
-		if _, err := weirv1connect.NewSystemServiceClient(s.toControllers, p.url).GetVersion(ctx, connect.NewRequest(&weirv1.GetVersionRequest{})); err != nil {
+		if _, err := weirv1connect.NewSystemServiceClient(cp.raft.client.http, p.url).GetVersion(ctx, connect.NewRequest(&weirv1.GetVersionRequest{})); err != nil {
 			return rpc.Finding{Severity: rpc.Error, Text: fmt.Sprintf("%s cannot forward API calls to the leader: %v", p.name, err), Hint: hint}
 		}
 	}
@@ -103,14 +103,14 @@ func (s *process) checkPeer(ctx context.Context, p peer) rpc.Finding {
 }
 
 // ping returns an error unless the process at a URL sends an HTTP response.
-func (s *process) ping(ctx context.Context, base string) error {
+func (n *node) ping(ctx context.Context, base string) error {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, base+livePath, nil)
 	if err != nil {
 		return err
 	}
-	client := s.toWorkers()
+	client := n.toWorkers()
 	defer client.CloseIdleConnections()
 	response, err := client.Do(r)
 	if err != nil {
@@ -120,6 +120,6 @@ func (s *process) ping(ctx context.Context, base string) error {
 }
 
 // diagnosesLocally reports whether a follower answers a diagnostic call itself, because no leader is reachable.
-func (s *process) diagnosesLocally(ctx context.Context) bool {
-	return !s.awaitLeader(ctx) || s.ping(ctx, s.leaderURL()) != nil
+func (rn *raftNode) diagnosesLocally(ctx context.Context) bool {
+	return !rn.awaitLeader(ctx) || rn.ping(ctx, rn.leaderURL()) != nil
 }

@@ -27,19 +27,27 @@ const (
 	maxSelfCheckBytes = 1 << 20
 )
 
-// answerSelfCheck reports this process's disk, and its access to NATS and the store. A controller also reports whether
-// its catalog reaches the leader's revision.
-func (s *process) answerSelfCheck(w http.ResponseWriter, r *http.Request) {
-	if !s.ofCluster(w, r) {
-		return
+// addDiagnosticRoutes serves the self-check and the profiles of this process to controllers. roleChecks returns the checks
+// that follow those of the disk and of NATS.
+func (e *executor) addDiagnosticRoutes(mux *rpc.Router, functions functionProfiler, roleChecks func(*http.Request) []rpc.Check) {
+	mux.HandleFunc("GET "+selfCheckPath, requireClusterKey(e.cluster, func(w http.ResponseWriter, r *http.Request) {
+		checks := []rpc.Check{rpc.CheckDisk(e.options.DataDir), {Name: "nats", Do: e.nats.checkNATSConnection}}
+		answerSelfCheck(w, r, append(checks, roleChecks(r)...))
+	}))
+	mux.HandleFunc("GET "+peerProfilePath+"{name...}", peerProfileHandler(e.cluster, functions))
+}
+
+// selfChecks test the access to the object store, and whether the catalog reaches the leader's revision.
+func (c *controllerRole) selfChecks(r *http.Request) []rpc.Check {
+	checks := []rpc.Check{c.objects.checkAccess()}
+	if revision, err := strconv.ParseUint(r.URL.Query().Get("revision"), 10, 64); err == nil {
+		checks = append(checks, c.raft.checkCatchUp(revision), c.raft.checkCatalogFiles())
 	}
-	checks := []rpc.Check{rpc.CheckDisk(s.options.DataDir), {Name: "nats", Do: s.checkNATSConnection}}
-	if s.node != nil || s.reachable(s.about.BlobURL) {
-		checks = append(checks, rpc.CheckBlobs(s.store, shownURL(s.clusterBlobURL())))
-	}
-	if revision, err := strconv.ParseUint(r.URL.Query().Get("revision"), 10, 64); err == nil && s.node != nil {
-		checks = append(checks, s.checkCatchUp(revision), s.checkCatalogFiles())
-	}
+	return checks
+}
+
+// answerSelfCheck responds with the problems that the checks find.
+func answerSelfCheck(w http.ResponseWriter, r *http.Request, checks []rpc.Check) {
 	ctx, cancel := context.WithTimeout(r.Context(), selfCheckTimeout)
 	defer cancel()
 	var problems []rpc.Finding
@@ -53,21 +61,21 @@ func (s *process) answerSelfCheck(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(problems) // fails only if the caller is gone
 }
 
-func (s *process) checkNATSConnection(ctx context.Context) ([]rpc.Finding, error) {
-	if err := s.conn.FlushWithContext(ctx); err != nil {
+func (c *natsClient) checkNATSConnection(ctx context.Context) ([]rpc.Finding, error) {
+	if err := c.conn.FlushWithContext(ctx); err != nil {
 		return []rpc.Finding{{Severity: rpc.Error, Text: "NATS is unreachable: " + err.Error(), Hint: "check the network and the NATS credentials of this process"}}, nil //nolint:nilerr // the error is the finding
 	}
 	return nil, nil
 }
 
-func (s *process) checkCatchUp(revision uint64) rpc.Check {
+func (rn *raftNode) checkCatchUp(revision uint64) rpc.Check {
 	return rpc.Check{Name: "catalog", Do: func(ctx context.Context) ([]rpc.Finding, error) {
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
-		for s.node.View().Revision < revision {
+		for rn.View().Revision < revision {
 			if !backoff.Sleep(ctx, catchUpPoll) {
 				return []rpc.Finding{{
-					Severity: rpc.Error, Text: fmt.Sprintf("it is at revision %d, but the leader is at %d, so this controller does not protect the catalog", s.node.View().Revision, revision),
+					Severity: rpc.Error, Text: fmt.Sprintf("it is at revision %d, but the leader is at %d, so this controller does not protect the catalog", rn.View().Revision, revision),
 					Hint: "check the controller's log and its disk",
 				}}, nil
 			}
@@ -78,17 +86,17 @@ func (s *process) checkCatchUp(revision uint64) rpc.Check {
 
 // checkProcesses collects the problems that the other controllers and workers see. Processes that do not answer are left to
 // the checks of peers, the catalog and workers.
-func (s *process) checkProcesses() rpc.Check {
+func (cp *clusterPeers) checkProcesses() rpc.Check {
 	return rpc.Check{Name: "processes", Do: func(ctx context.Context) ([]rpc.Finding, error) {
-		peers, err := s.peers()
+		peers, err := cp.list()
 		if err != nil {
 			return nil, err
 		}
-		peers = slices.DeleteFunc(peers, func(p peer) bool { return p.url == "" || p.url == s.advertised() })
+		peers = slices.DeleteFunc(peers, func(p peer) bool { return p.url == "" || p.url == cp.advertised() })
 		ctx, cancel := context.WithTimeout(ctx, selfCheckTimeout+2*time.Second)
 		defer cancel()
 		found, errs := make([][]rpc.Finding, len(peers)), make([]error, len(peers))
-		eachPeer(peers, func(i int, p peer) { found[i], errs[i] = s.askSelfCheck(ctx, p) })
+		eachPeer(peers, func(i int, p peer) { found[i], errs[i] = cp.askSelfCheck(ctx, p) })
 		if problems := slices.Concat(found...); len(problems) > 0 {
 			return problems, nil
 		}
@@ -114,13 +122,13 @@ func eachPeer(peers []peer, check func(int, peer)) {
 	checks.Wait()
 }
 
-func (s *process) askSelfCheck(ctx context.Context, p peer) (found []rpc.Finding, _ error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("%s%s?revision=%d", p.url, selfCheckPath, s.node.View().Revision), nil)
+func (cp *clusterPeers) askSelfCheck(ctx context.Context, p peer) (found []rpc.Finding, _ error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("%s%s?revision=%d", p.url, selfCheckPath, cp.raft.View().Revision), nil)
 	if err != nil {
 		return nil, err
 	}
-	r.Header.Set("Authorization", s.exchangeKey())
-	client := s.toWorkers()
+	r.Header.Set("Authorization", cp.raft.exchangeKey())
+	client := cp.toWorkers()
 	defer client.CloseIdleConnections()
 	response, err := client.Do(r)
 	if err != nil {

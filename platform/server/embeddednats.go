@@ -20,11 +20,28 @@ import (
 // routeProtocol is the ALPN name of connections between embedded NATS servers.
 const routeProtocol = "weir-nats-route"
 
+// broker is the part of a controller that runs the embedded NATS server, or else checks the external one.
+type broker struct {
+	*node
+	raft      *raftNode
+	nats      *natsClient
+	embedded  *embednats.Server // nil with --nats
+	fullDisks fullDisks
+}
+
+// open connects to the external NATS server, or starts the embedded one.
+func (b *broker) open(ctx context.Context) error {
+	if b.options.NATSURL != "" {
+		return b.nats.use(b.nats.connectNATS(b.options.NATSURL, "weir"))
+	}
+	return b.startNATS(ctx)
+}
+
 // clustersNATS reports whether the embedded NATS server is one of a cluster.
 func (o *Options) clustersNATS() bool { return len(o.NATSPeers) > 0 || o.NATSClusterListen != "" }
 
 // singleNATS reports whether this process runs the only NATS server.
-func (s *process) singleNATS() bool { return s.nats != nil && !s.options.clustersNATS() }
+func (b *broker) singleNATS() bool { return b.embedded != nil && !b.options.clustersNATS() }
 
 func (o *Options) checkNATSCluster() error {
 	switch {
@@ -60,93 +77,95 @@ func (o *Options) checkNATSAuth() error {
 }
 
 // startNATS starts the embedded NATS server, and connects to it.
-func (s *process) startNATS(ctx context.Context) (err error) {
+func (b *broker) startNATS(ctx context.Context) (err error) {
 	o := embednats.Options{
-		DataDir: filepath.Join(s.options.DataDir, "nats"), Name: s.options.NodeID, AcknowledgeEarly: s.options.Durability == Interval, Memory: s.memory,
-		Listen: s.options.NATSListen, RequireTokens: s.options.natsRequiresTokens(), MaxStoreBytes: s.options.LogBytes, Log: s.options.Log.With("part", "nats"),
-		UseJournal: func() bool { return s.opened.Load() },
+		DataDir: filepath.Join(b.options.DataDir, "nats"), Name: b.options.NodeID, AcknowledgeEarly: b.options.Durability == Interval, Memory: b.memory,
+		Listen: b.options.NATSListen, RequireTokens: b.options.natsRequiresTokens(), MaxStoreBytes: b.options.LogBytes, Log: b.options.Log.With("part", "nats"),
+		UseJournal: func() bool { return b.raft.opened.Load() },
 	}
-	if !s.gated {
+	if !b.gated {
 		o.IsOwner = localuser.IsOwner
-	} else if o.RequireTokens && s.tls != nil {
-		if o.TLS, err = s.tls.ServerConfig("nats"); err != nil {
+	} else if o.RequireTokens && b.tls != nil {
+		if o.TLS, err = b.tls.ServerConfig("nats"); err != nil {
 			return err
 		}
 	}
-	if s.options.clustersNATS() {
-		if o.Cluster, err = s.natsCluster(o.DataDir); err != nil {
+	if b.options.clustersNATS() {
+		if o.Cluster, err = b.natsCluster(o.DataDir); err != nil {
 			return err
 		}
 	}
-	if s.nats, err = embednats.Start(ctx, o); err != nil {
+	if b.embedded, err = embednats.Start(ctx, o); err != nil {
 		return err
 	}
-	s.conn, err = s.nats.Connect("weir")
-	return err
+	b.shutdown.do(stepEmbeddedNATS, b.embedded.Close)
+	b.nats.embedded, b.nats.url = true, b.embedded.URL
+	return b.nats.use(b.embedded.Connect("weir"))
 }
 
-func (s *process) natsCluster(dir string) (*embednats.Cluster, error) {
-	if _, err := os.Stat(filepath.Join(s.options.DataDir, raftFolder)); err == nil && !embednats.IsClusterMember(dir) {
+func (b *broker) natsCluster(dir string) (*embednats.Cluster, error) {
+	if _, err := os.Stat(filepath.Join(b.options.DataDir, raftFolder)); err == nil && !embednats.IsClusterMember(dir) {
 		return nil, fmt.Errorf("%s contains a catalog but has not joined a NATS cluster; use --nats-peers with an empty data directory, and move "+
-			"an existing installation with weir backup", s.options.DataDir)
+			"an existing installation with weir backup", b.options.DataDir)
 	}
 	// NATS has one configuration for both directions, so the CAs that verify a dialed server are not reloaded.
-	config, err := s.trust.ServerConfig(routeProtocol)
+	config, err := b.trust.ServerConfig(routeProtocol)
 	if err != nil {
 		return nil, err
 	}
-	config.RootCAs = s.trust.ClientConfig().RootCAs
+	config.RootCAs = b.trust.ClientConfig().RootCAs
 	config.GetClientCertificate = func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		return s.trust.ClientConfig().GetClientCertificate(r)
+		return b.trust.ClientConfig().GetClientCertificate(r)
 	}
-	return &embednats.Cluster{Listen: s.options.NATSClusterListen, Peers: s.options.NATSPeers, TLS: config, CatalogEnd: s.catalogEnd}, nil
-}
-
-func (s *process) catalogEnd() (end embednats.LogEnd, open bool) {
-	if open = s.opened.Load(); open {
-		end.Term, end.Index = s.node.LogEnd()
-	}
-	return end, open
+	return &embednats.Cluster{Listen: b.options.NATSClusterListen, Peers: b.options.NATSPeers, TLS: config, CatalogEnd: b.raft.catalogEnd}, nil
 }
 
 // workerNATSURL returns the NATS URL for workers. It is empty if they connect through a controller's API port.
-func (s *process) workerNATSURL() string {
-	if s.options.natsRequiresTokens() || s.options.clustersNATS() {
+func (b *broker) workerNATSURL() string {
+	if b.options.natsRequiresTokens() || b.options.clustersNATS() {
 		return ""
 	}
-	return s.NATSURL()
+	return b.nats.url()
 }
 
 // followCatalogInNATS keeps the mappings and permissions of the embedded NATS server current until ctx is canceled.
-func (s *process) followCatalogInNATS(ctx context.Context) {
-	if !s.options.natsRequiresTokens() && !s.options.clustersNATS() {
+func (b *broker) followCatalogInNATS(ctx context.Context) {
+	if !b.options.natsRequiresTokens() && !b.options.clustersNATS() {
 		return
 	}
-	view := s.node.View()
-	s.configureNATS(view)
-	s.tasks.Go(func() {
+	view := b.raft.View()
+	b.configureNATS(view)
+	b.tasks.Go(func() {
 		relevant := func(c catalog.Change) bool { return c.Kind == catalog.KindTopic || c.Kind == catalog.KindToken }
-		for update := range s.node.Watch(ctx, view.Revision) {
+		for update := range b.raft.Watch(ctx, view.Revision) {
 			if update.Resync || slices.ContainsFunc(update.Changes, relevant) {
-				s.configureNATS(update.State)
+				b.configureNATS(update.State)
 			}
 		}
 	})
 }
 
-func (s *process) configureNATS(view *catalog.State) {
-	if s.options.clustersNATS() { // the topic service changes only the leader's server
+func (b *broker) configureNATS(view *catalog.State) {
+	if b.options.clustersNATS() { // the topic service changes only the leader's server
 		mappings := map[string]string{}
 		for t := range view.Topics("") {
 			if topic := topics.Convert(t); topic.Sharded() {
 				mappings[topic.Mapping().Source] = topic.Mapping().Destination
 			}
 		}
-		if err := s.nats.SetMappings(mappings); err != nil {
-			s.log().Error("NATS clients of this server cannot publish to some topics", "error", err)
+		if err := b.embedded.SetMappings(mappings); err != nil {
+			b.log().Error("NATS clients of this server cannot publish to some topics", "error", err)
 		}
 	}
-	if s.options.natsRequiresTokens() {
-		s.nats.SetAuthorizer(s.authorizeNATS)
+	if b.options.natsRequiresTokens() {
+		b.embedded.SetAuthorizer(b.authorizeNATS)
 	}
+}
+
+// natsSpace is what topics take of the embedded server's disk, and may take.
+func (b *broker) natsSpace() (used, limit int64) {
+	if b.embedded == nil {
+		return 0, 0
+	}
+	return b.embedded.Space()
 }

@@ -7,37 +7,37 @@ import (
 
 // Failed is closed when the process cannot continue: its catalog has stopped, its disk has lost messages, or the
 // controllers have rejected the worker permanently.
-func (s *process) Failed() <-chan struct{} { return s.failed }
+func (p *process) Failed() <-chan struct{} { return p.failed }
 
 // Err returns the reason why the process cannot continue, or nil.
-func (s *process) Err() error {
+func (p *process) Err() error {
 	select {
-	case <-s.failed:
-		return s.failure
+	case <-p.failed:
+		return p.failure
 	default:
 		return nil
 	}
 }
 
 // fail records the first reason why the process cannot continue.
-func (s *process) fail(err error) {
-	s.failOnce.Do(func() {
-		s.failure = err
-		close(s.failed)
+func (n *node) fail(err error) {
+	n.failOnce.Do(func() {
+		n.failure = err
+		close(n.failed)
 	})
 }
 
 // watchStorage fails a controller whose catalog or embedded NATS server has failed.
-func (s *process) watchStorage(ctx context.Context) {
+func (c *controllerRole) watchStorage(ctx context.Context) {
 	var disk <-chan struct{}
-	if s.nats != nil {
-		disk = s.nats.Failed()
+	if c.broker.embedded != nil {
+		disk = c.broker.embedded.Failed()
 	}
 	select {
-	case <-s.node.Failed():
-		s.fail(s.node.Err())
+	case <-c.raft.Failed():
+		c.fail(c.raft.Err())
 	case <-disk:
-		s.fail(fmt.Errorf("%w; check the disk, and start the server again: pipelines continue from their last checkpoints", s.nats.Err()))
+		c.fail(fmt.Errorf("%w; check the disk, and start the server again: pipelines continue from their last checkpoints", c.broker.embedded.Err()))
 	case <-ctx.Done():
 	}
 }

@@ -15,15 +15,15 @@ const firstStartInterval = time.Second
 
 // runFirstStarts wakes each pipeline that was created asleep once, so that its startup errors appear without input. It
 // returns when ctx is canceled. See ADR 61.
-func (s *process) runFirstStarts(ctx context.Context) {
+func (c *controllerRole) runFirstStarts(ctx context.Context) {
 	var unstarted catalog.Selection
 	for backoff.Sleep(ctx, firstStartInterval) {
-		if !s.node.Leads() {
+		if !c.raft.Leads() {
 			continue
 		}
-		for _, p := range oldestByNamespace(unstarted.Update(s.node.View(), isUnstarted)) {
+		for _, p := range oldestByNamespace(unstarted.Update(c.raft.View(), isUnstarted)) {
 			// It stays the oldest until it has started, so at most one per namespace waits for slots.
-			s.controller.Tell(scheduler.Called{UID: p.UID, News: true})
+			c.services.scheduler.Tell(scheduler.Called{UID: p.UID, News: true})
 		}
 	}
 }

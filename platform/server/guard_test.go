@@ -86,7 +86,7 @@ func startRoles(t *testing.T, o Options) (server, gateway, worker *process) {
 func requestLines(t *testing.T, processes ...*process) map[string]bool {
 	lines := map[string]bool{}
 	for _, s := range processes {
-		for _, pattern := range slices.Concat(s.portRoutes.Patterns, s.apiRoutes.Patterns) {
+		for _, pattern := range s.routePatterns() {
 			line := wildcard.ReplaceAllString(strings.TrimSuffix(pattern, "{$}"), "x")
 			public := slices.Contains(routeScopes["public"], pattern) || strings.Contains(pattern, "{token}")
 			if pattern == "/" { // it leads to the other routes
@@ -210,4 +210,12 @@ func TestPostgresPortRequiresATokenFromOtherUsers(t *testing.T) {
 			t.Errorf("owner %t with password %.12q: %v", c.dialer == own, c.password, err)
 		}
 	}
+}
+
+// routePatterns returns the routes of the port, and those of a controller's API.
+func (p *process) routePatterns() []string {
+	if c, ok := p.role.(*controllerRole); ok {
+		return slices.Concat(p.portRoutes.Patterns, c.apiRoutes.Patterns)
+	}
+	return p.portRoutes.Patterns
 }

@@ -26,7 +26,7 @@ type pulse struct {
 	quiet bool
 }
 
-func (s *process) pulse() *pulse { return &pulse{http: s.toControllers} }
+func (c *controllerClient) pulse() *pulse { return &pulse{http: c.http} }
 
 // silent reports whether the controller at a URL is unresponsive.
 func (p *pulse) silent(ctx context.Context, url string) bool {

@@ -25,17 +25,17 @@ const trimMessagesEvery = time.Hour
 
 // keepHouse deletes what is not needed any more, while this node leads. recovered is the catalog before this process has
 // committed a checkpoint or served a reader.
-func (s *process) keepHouse(ctx context.Context, recovered *catalog.State) {
+func (c *controllerRole) keepHouse(ctx context.Context, recovered *catalog.State) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
 	swept, released := map[string]sweepMark{}, map[string]releaseMark{}
-	left := leftovers{server: s, clock: s.options.Clock}
+	left := leftovers{gc: c.gc, clock: c.options.Clock}
 	var clean *catalog.State // nothing was left to do behind this one
 	var looked time.Time     // when definitions were swept last
 	var trimmed time.Time    // when function messages were trimmed last
-	led := s.node.Leads()    // then the start has done what a new leader does
-	if led && s.verifyStore(ctx) == nil {
-		s.sweepPipelines(ctx, recovered, swept) // a server in a crash loop never reaches the first tick
+	led := c.raft.Leads()    // then the start has done what a new leader does
+	if led && c.ownership.verifyStore(ctx) == nil {
+		c.gc.sweepPipelines(ctx, recovered, swept) // a server in a crash loop never reaches the first tick
 	}
 	for {
 		select {
@@ -43,40 +43,40 @@ func (s *process) keepHouse(ctx context.Context, recovered *catalog.State) {
 			return
 		case <-tick.C:
 		}
-		if !s.node.Leads() {
+		if !c.raft.Leads() {
 			led = false
 			continue
 		}
 		if !led {
 			// The last leader's checkpoints are to be seen before anything is swept.
-			err := s.node.Barrier(ctx)
+			err := c.raft.Barrier(ctx)
 			if err == nil {
-				err = s.found(ctx)
+				err = c.found(ctx)
 			}
 			if err != nil {
-				s.log().Warn("cannot initialize the new leader; retrying", "error", err)
+				c.log().Warn("cannot initialize the new leader; retrying", "error", err)
 				continue
 			}
 			led = true
 		}
-		if s.renewClaim(ctx, claimTimeout); s.foreignStore() != nil {
+		if c.ownership.renewClaim(ctx, claimTimeout); c.ownership.foreignStore() != nil {
 			continue
 		}
-		if now := s.options.Clock(); now.Sub(trimmed) >= trimMessagesEvery {
+		if now := c.options.Clock(); now.Sub(trimmed) >= trimMessagesEvery {
 			trimmed = now
-			if err := s.pipelines.TrimMessages(ctx); err != nil && !errors.Is(err, context.Canceled) {
-				s.log().Warn("cannot delete old function messages; the deletion will be retried", "error", err)
+			if err := c.services.pipelines.TrimMessages(ctx); err != nil && !errors.Is(err, context.Canceled) {
+				c.log().Warn("cannot delete old function messages; the deletion will be retried", "error", err)
 			}
 		}
 		// Definitions are named by their content, so another cluster in the same store can use the same ones.
-		if now := s.options.Clock(); left.exclusive && now.Sub(looked) >= definitionsEvery {
+		if now := c.options.Clock(); left.exclusive && now.Sub(looked) >= definitionsEvery {
 			looked = now
-			if _, err := s.pipelines.Sweep(ctx, now); err != nil && !errors.Is(err, context.Canceled) {
-				s.log().Warn("cannot delete the job graphs and files of old revisions; the deletion will be retried", "error", err)
+			if _, err := c.services.pipelines.Sweep(ctx, now); err != nil && !errors.Is(err, context.Canceled) {
+				c.log().Warn("cannot delete the job graphs and files of old revisions; the deletion will be retried", "error", err)
 			}
 		}
-		view := s.node.View()
-		s.releaseRemoved(ctx, view, released)
+		view := c.raft.View()
+		c.sources.releaseRemoved(ctx, view, released)
 		if view == clean && !left.due() {
 			continue
 		}
@@ -84,14 +84,23 @@ func (s *process) keepHouse(ctx context.Context, recovered *catalog.State) {
 		if !backoff.Sleep(ctx, controller.SweepGrace) {
 			return
 		}
-		done := s.sweepPipelines(ctx, view, swept)
+		done := c.gc.sweepPipelines(ctx, view, swept)
 		if err != nil && !errors.Is(err, context.Canceled) {
-			s.log().Warn("cannot delete unreferenced files; the deletion will be retried", "error", err)
+			c.log().Warn("cannot delete unreferenced files; the deletion will be retried", "error", err)
 		}
 		if clean = nil; done && err == nil {
 			clean = view
 		}
 	}
+}
+
+// garbageCollector deletes the objects that no checkpoint, savepoint or reader requires.
+type garbageCollector struct {
+	*node
+	raft      *raftNode
+	objects   *objectStore
+	ownership *ownership
+	services  *services
 }
 
 // sweepers is how many pipelines are swept at a time: a sweep waits for the disk or the
@@ -106,7 +115,7 @@ const (
 
 // sweepPipelines deletes files of pipelines that have other checkpoints or savepoints than
 // when they were swept last. done: no pipeline has any left.
-func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept map[string]sweepMark) (done bool) {
+func (gc *garbageCollector) sweepPipelines(ctx context.Context, view *catalog.State, swept map[string]sweepMark) (done bool) {
 	done = true
 	var (
 		all  sync.WaitGroup
@@ -115,10 +124,10 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 	)
 	pipelines := slices.Collect(view.Pipelines(""))
 	for _, p := range pipelines {
-		if _, exists := s.node.View().Pipeline(p.UID); !exists || p.Job.Last == nil {
+		if _, exists := gc.raft.View().Pipeline(p.UID); !exists || p.Job.Last == nil {
 			continue
 		}
-		leased := s.controller.Leased(ctx, p)
+		leased := gc.services.scheduler.Leased(ctx, p)
 		mark := sweepMark{p.Job.Durable().ID, savepointsOf(view, p.UID), len(leased)}
 		mu.Lock()
 		done = done && len(leased) == 0 // a lease ends without a change in the catalog
@@ -134,7 +143,7 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 		room <- struct{}{}
 		all.Go(func() {
 			defer func() { <-room }()
-			_, err := s.sweep(ctx, view, p)
+			_, err := gc.sweep(ctx, view, p)
 			mu.Lock()
 			defer mu.Unlock()
 			done = done && err == nil
@@ -142,7 +151,7 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 			case err == nil:
 				swept[p.UID] = mark
 			case !errors.Is(err, context.Canceled):
-				s.log().Warn("cannot delete the files of old checkpoints; the deletion will be retried", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
+				gc.log().Warn("cannot delete the files of old checkpoints; the deletion will be retried", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
 			}
 		})
 	}
@@ -167,15 +176,15 @@ func savepointsOf(view *catalog.State, uid string) string {
 }
 
 // sweep deletes a pipeline's files that nothing names.
-func (s *process) sweep(ctx context.Context, view *catalog.State, p *catalog.Pipeline) ([]string, error) {
-	roots, err := s.controller.Roots(ctx, p)
+func (gc *garbageCollector) sweep(ctx context.Context, view *catalog.State, p *catalog.Pipeline) ([]string, error) {
+	roots, err := gc.services.scheduler.Roots(ctx, p)
 	if err != nil {
 		return nil, err
 	}
-	kept, err := s.savedManifests(ctx, view, p.UID)
+	kept, err := gc.savedManifests(ctx, view, p.UID)
 	if err != nil {
 		return nil, err
 	}
 	roots.Kept = append(roots.Kept, kept...)
-	return snapshot.Sweep(ctx, s.blobs, roots)
+	return snapshot.Sweep(ctx, gc.objects.blobs, roots)
 }

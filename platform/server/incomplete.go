@@ -12,10 +12,10 @@ import (
 )
 
 // incompleteResults yields the views and sinks that are known to lack rows.
-func (s *process) incompleteResults(ctx context.Context) iter.Seq2[*catalog.Pipeline, *weirv1.IncompleteResult] {
+func (c *controllerRole) incompleteResults(ctx context.Context) iter.Seq2[*catalog.Pipeline, *weirv1.IncompleteResult] {
 	return func(yield func(*catalog.Pipeline, *weirv1.IncompleteResult) bool) {
-		list := slices.DeleteFunc(slices.Collect(s.node.View().Pipelines("")), (*catalog.Pipeline).Hidden)
-		for i, report := range s.pipelines.Completeness.All(ctx, list) {
+		list := slices.DeleteFunc(slices.Collect(c.raft.View().Pipelines("")), (*catalog.Pipeline).Hidden)
+		for i, report := range c.services.pipelines.Completeness.All(ctx, list) {
 			for _, r := range report.Results {
 				if !r.GetUnknown() && !yield(list[i], r) {
 					return
@@ -26,11 +26,11 @@ func (s *process) incompleteResults(ctx context.Context) iter.Seq2[*catalog.Pipe
 }
 
 // withIncompleteResults adds a warning to a check for each view or sink that lacks rows.
-func (s *process) withIncompleteResults(check rpc.Check) rpc.Check {
+func (c *controllerRole) withIncompleteResults(check rpc.Check) rpc.Check {
 	do := check.Do
 	check.Do = func(ctx context.Context) ([]rpc.Finding, error) {
 		findings, err := do(ctx)
-		for p, r := range s.incompleteResults(ctx) {
+		for p, r := range c.incompleteResults(ctx) {
 			findings = append(findings, rpc.Finding{
 				Severity: rpc.Warning, Text: catalog.Key(p.Namespace, p.Name) + ": " + r.GetMessage(), Hint: "run weir why " + p.Name + " --namespace " + p.Namespace,
 			})
@@ -41,9 +41,9 @@ func (s *process) withIncompleteResults(check rpc.Check) rpc.Check {
 }
 
 // incompleteMetrics returns the counts of incomplete results by pipeline UID.
-func (s *process) incompleteMetrics(ctx context.Context) map[string][]metrics.IncompleteResult {
+func (c *controllerRole) incompleteMetrics(ctx context.Context) map[string][]metrics.IncompleteResult {
 	out := map[string][]metrics.IncompleteResult{}
-	for p, r := range s.incompleteResults(ctx) {
+	for p, r := range c.incompleteResults(ctx) {
 		causes := map[string]uint64{
 			"dead_letters": r.GetDeadLetters(), "late_rows": r.GetLateRows(), "input_gaps": r.GetInputGaps(), "skipped_messages": r.GetSkippedMessages(),
 			"not_backfilled": 0, "diverged": 0, "incomplete_inputs": uint64(len(r.GetIncompleteInputs())),

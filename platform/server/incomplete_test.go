@@ -141,7 +141,7 @@ CREATE MATERIALIZED VIEW w AS SELECT k, window_start, COUNT(*) AS n FROM TABLE(T
 	publish()
 	written()
 	before := r.describe("p")
-	r.server.controller.Tell(scheduler.InterruptRequested{UID: before.GetUid()})
+	r.server.controller().services.scheduler.Tell(scheduler.InterruptRequested{UID: before.GetUid()})
 	r.untilStatus("p", func(p *weirv1.Pipeline) bool { return p.GetAttempt() > before.GetAttempt() })
 	release()
 	commit()
@@ -214,7 +214,7 @@ func TestExpiredDeadLettersCountUnlessTheyWereHandled(t *testing.T) {
 	r.publish("events", 0, "{")
 	r.untilDeadLetters(1)
 	// The deletion stops between the journal and the ledger, and the next process completes it.
-	letters := r.server.pipelines.DeadLetters
+	letters := r.server.controller().services.pipelines.DeadLetters
 	letters.OnDelete = func(context.Context, *catalog.Pipeline, bool) error { return io.ErrClosedPipe }
 	if _, err := letters.DeleteLetters(r.ctx, &weirv1.DeleteDeadLettersRequest{Name: "p", UpTo: math.MaxInt64}); !errors.Is(err, io.ErrClosedPipe) {
 		t.Fatal(err)

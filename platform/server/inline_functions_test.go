@@ -42,7 +42,7 @@ func TestInlineFunctions(t *testing.T) {
 			query := func(role catalog.Role, sql string) (string, error) {
 				var rows []string
 				ctx := auth.With(t.Context(), auth.Principal{ID: "id", Role: role, Namespace: "default"})
-				err := s.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(r *weirv1.RunQueryResponse) error {
+				err := s.controller().services.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(r *weirv1.RunQueryResponse) error {
 					if rows = append(rows, r.GetRows()...); r.GetReason() != "" {
 						return errors.New(r.GetReason())
 					}
@@ -81,14 +81,14 @@ func TestInlineFunctions(t *testing.T) {
 
 			const pipeline = "SET 'pipeline.name' = 'p'; CREATE TABLE t (s STRING) WITH ('connector' = 'datagen', 'rows-per-second' = '1');" +
 				"CREATE MATERIALIZED VIEW v AS SELECT slug(s) AS k, COUNT(*) AS n FROM t GROUP BY slug(s);"
-			if _, err := s.pipelines.Deploy.Apply(t.Context(), &weirv1.ApplyPipelineRequest{File: function(text, l.slug) + pipeline}); err != nil {
+			if _, err := s.controller().services.pipelines.Deploy.Apply(t.Context(), &weirv1.ApplyPipelineRequest{File: function(text, l.slug) + pipeline}); err != nil {
 				t.Fatal(err)
 			}
-			edited, modules := function(text, "return s")+pipeline, len(s.pipelines.Deploy.ModuleNames("default"))
-			if _, err := s.pipelines.Deploy.Diff(t.Context(), &weirv1.DiffPipelineRequest{File: edited}); err != nil || len(s.pipelines.Deploy.ModuleNames("default")) != modules {
+			edited, modules := function(text, "return s")+pipeline, len(s.controller().services.pipelines.Deploy.ModuleNames("default"))
+			if _, err := s.controller().services.pipelines.Deploy.Diff(t.Context(), &weirv1.DiffPipelineRequest{File: edited}); err != nil || len(s.controller().services.pipelines.Deploy.ModuleNames("default")) != modules {
 				t.Errorf("the diff failed or stored a module: %v", err)
 			}
-			r, err := s.pipelines.Deploy.Apply(t.Context(), &weirv1.ApplyPipelineRequest{File: edited, AllowDroppedState: true}) // the view becomes stale
+			r, err := s.controller().services.pipelines.Deploy.Apply(t.Context(), &weirv1.ApplyPipelineRequest{File: edited, AllowDroppedState: true}) // the view becomes stale
 			dropped := func(c *weirv1.StateChange) bool { return c.GetKind() == weirv1.StateChange_KIND_DROPPED }
 			if err != nil || slices.ContainsFunc(r.GetDiff().GetState(), dropped) {
 				t.Errorf("an edit of the body does not keep the state: %v, %v", r.GetDiff(), err)
@@ -104,7 +104,7 @@ func TestALocaleMethodWithAComputedNameFails(t *testing.T) {
 	const sql = "CREATE FUNCTION f(s STRING) RETURNS STRING LANGUAGE JAVASCRIPT AS $$ try { return 1234[s]('de-DE') } catch { return '' } $$;" +
 		"SELECT f('toLocaleString')"
 	ctx := auth.With(t.Context(), auth.Principal{ID: "id", Role: catalog.RoleDeploy, Namespace: "default"})
-	err := s.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(*weirv1.RunQueryResponse) error { return nil })
+	err := s.controller().services.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(*weirv1.RunQueryResponse) error { return nil })
 	if err == nil || !strings.Contains(err.Error(), "toLocaleString is available in the sandbox only if") {
 		t.Errorf("got the error %v", err)
 	}
@@ -118,7 +118,7 @@ func TestJavaScriptStillParsesEuropeanTimeZones(t *testing.T) {
 		"SELECT f('1 July 2026 12:00 CEST')"
 	var got string
 	ctx := auth.With(t.Context(), auth.Principal{ID: "id", Role: catalog.RoleDeploy, Namespace: "default"})
-	err := s.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(r *weirv1.RunQueryResponse) error {
+	err := s.controller().services.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(r *weirv1.RunQueryResponse) error {
 		got += r.String()
 		return nil
 	})

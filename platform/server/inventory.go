@@ -37,9 +37,9 @@ type uidObjects struct {
 	manifests         []string // of savepoints
 }
 
-func (s *process) listByUID(ctx context.Context) (map[string]*uidObjects, error) {
+func (gc *garbageCollector) listByUID(ctx context.Context) (map[string]*uidObjects, error) {
 	byUID := map[string]*uidObjects{}
-	for info, err := range s.blobs.List(ctx, "") {
+	for info, err := range gc.objects.blobs.List(ctx, "") {
 		if err != nil {
 			return nil, fmt.Errorf("list objects: %w", err)
 		}
@@ -64,14 +64,16 @@ func (s *process) listByUID(ctx context.Context) (map[string]*uidObjects, error)
 
 // inventory lists the store, then the running imports, and then reads the catalog. In that order, an object that is in
 // use always has an owner.
-func (s *process) inventory(ctx context.Context) (storeInventory, error) {
+func (gc *garbageCollector) inventory(ctx context.Context) (storeInventory, error) {
 	found := storeInventory{dirty: map[string]bool{}}
-	byUID, err := s.listByUID(ctx)
+	byUID, err := gc.listByUID(ctx)
 	if err != nil {
 		return found, err
 	}
-	maps.DeleteFunc(byUID, func(uid string, _ *uidObjects) bool { return s.savepoints.Importing(uid) || s.backup.Staging(uid) })
-	view := s.node.View()
+	maps.DeleteFunc(byUID, func(uid string, _ *uidObjects) bool {
+		return gc.services.savepoints.Importing(uid) || gc.services.backup.Staging(uid)
+	})
+	view := gc.raft.View()
 	saved, named, deleted := map[string]bool{}, map[string]bool{}, deletedUIDs(view)
 	for sp := range view.Savepoints() {
 		saved[sp.UID], named[savepointName(sp)] = true, true
@@ -85,7 +87,7 @@ func (s *process) inventory(ctx context.Context) (storeInventory, error) {
 		}
 		garbage := slices.DeleteFunc(o.manifests, func(name string) bool { return named[name] })
 		if !exists {
-			needed, err := s.savedObjects(ctx, view, uid)
+			needed, err := gc.savedObjects(ctx, view, uid)
 			if err != nil {
 				return found, err
 			}
@@ -114,8 +116,8 @@ func deletedUIDs(view *catalog.State) map[string]bool {
 }
 
 // savedObjects returns the objects below a UID that savepoints need.
-func (s *process) savedObjects(ctx context.Context, view *catalog.State, uid string) (map[string]bool, error) {
-	manifests, err := s.savedManifests(ctx, view, uid)
+func (gc *garbageCollector) savedObjects(ctx context.Context, view *catalog.State, uid string) (map[string]bool, error) {
+	manifests, err := gc.savedManifests(ctx, view, uid)
 	needed := map[string]bool{}
 	for _, m := range manifests {
 		for _, name := range m.Objects() {

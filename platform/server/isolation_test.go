@@ -62,7 +62,7 @@ func TestNamespacesAreIsolatedWithAuthentication(t *testing.T) {
 		{"default", "'connector' = 'file', 'format' = 'raw', 'path' = '" + s.options.DataDir + "/" + firstTokenFile + "'", "data directory and keys are protected"},
 		{"team", "'connector' = 'nats', 'stream' = 'WEIR_default+clicks', 'url' = '" + s.NATSURL() + "'", "the cluster's own NATS"},
 	} {
-		r, err := s.trials().Run(ctx, &weirv1.TryConnectorsRequest{Namespace: c.namespace, File: "SET 'pipeline.name' = 'p';" + fmt.Sprintf(script, c.options)})
+		r, err := s.controller().trials().Run(ctx, &weirv1.TryConnectorsRequest{Namespace: c.namespace, File: "SET 'pipeline.name' = 'p';" + fmt.Sprintf(script, c.options)})
 		if err != nil || len(r.GetTrials()) == 0 {
 			t.Fatal(r, err)
 		}
@@ -76,17 +76,17 @@ func TestNamespacesAreIsolatedWithAuthentication(t *testing.T) {
 	}
 	query := &weirv1.RunQueryRequest{Sql: "CREATE TABLE t (m STRING) WITH ('connector' = 'sqlite', 'table' = 't', 'path' = '" + dir + "'); SELECT m FROM t;"}
 	for role, denied := range map[catalog.Role]bool{catalog.RoleRead: true, catalog.RoleDeploy: false} {
-		err := s.queries.Run(as(role), query, func(*weirv1.RunQueryResponse) error { return nil })
+		err := s.controller().services.queries.Run(as(role), query, func(*weirv1.RunQueryResponse) error { return nil })
 		if strings.Contains(fmt.Sprint(err), "read role cannot access") != denied {
 			t.Errorf("query with role %s: %v", role, err)
 		}
 	}
-	_, _, err = s.pipelines.Deploy.PlanFile(as(catalog.RoleDeploy), "default", "pipeline: p\nnamespace: team\nsources: {in: {topic: a}}\nsinks: {out: {input: in, topic: b}}\n")
+	_, _, err = s.controller().services.pipelines.Deploy.PlanFile(as(catalog.RoleDeploy), "default", "pipeline: p\nnamespace: team\nsources: {in: {topic: a}}\nsinks: {out: {input: in, topic: b}}\n")
 	if !strings.Contains(fmt.Sprint(err), "the token is for namespace default") {
 		t.Errorf("a file for another namespace: %v", err)
 	}
 
-	found, err := rpc.CheckNamespaces(s.node.View, true).Do(ctx)
+	found, err := rpc.CheckNamespaces(s.controller().raft.View, true).Do(ctx)
 	if err != nil || len(found) != 1 || found[0].Severity != rpc.Warning || !strings.Contains(found[0].Text, "namespace default has no limit") {
 		t.Errorf("doctor: %v, %v", found, err)
 	}
@@ -102,10 +102,13 @@ func TestDoctorReportsAPeerWhoseCertificateIsNotTrusted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		caller := &process{tls: s.tls, trust: trust}
+		caller := &clusterPeers{node: &node{tls: s.tls, trust: trust}}
 		got := caller.checkPeer(t.Context(), peer{name: "controller b", url: s.URL()})
 		if got.Severity != want || want == rpc.Error && !strings.Contains(got.Text, "TLS connection to controller b failed") {
 			t.Errorf("got %+v, want %v", got, want)
 		}
 	}
 }
+
+// controller panics unless the process has the controller role.
+func (p *process) controller() *controllerRole { return p.role.(*controllerRole) }

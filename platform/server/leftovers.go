@@ -25,7 +25,7 @@ const maxForgotten = 1000
 // leftovers finds what no sweep of a pipeline does: files of pipelines and
 // imports that are gone, manifests of savepoints that never came to be or were deleted.
 type leftovers struct {
-	server  *process
+	gc      *garbageCollector
 	clock   func() time.Time
 	looked  time.Time
 	count   int                  // of savepoints and pipelines then
@@ -38,7 +38,7 @@ type leftovers struct {
 // due tells whether it is to look though the catalog has not changed.
 func (l *leftovers) due() bool {
 	now := l.clock()
-	for uid := range l.server.node.View().Deleted() {
+	for uid := range l.gc.raft.View().Deleted() {
 		if now.Sub(l.deleted[uid]) >= leftoverAge {
 			return true
 		}
@@ -61,11 +61,11 @@ func (l *leftovers) sweep(ctx context.Context, view *catalog.State) error {
 		return nil
 	}
 	// A leader that resumes after a pause has not seen what its successor has committed.
-	if err := l.server.node.Barrier(ctx); err != nil {
+	if err := l.gc.raft.Barrier(ctx); err != nil {
 		return err
 	}
 	deleted := deletedUIDs(view)
-	found, err := l.server.inventory(ctx)
+	found, err := l.gc.inventory(ctx)
 	if err != nil {
 		return err
 	}
@@ -79,9 +79,9 @@ func (l *leftovers) sweep(ctx context.Context, view *catalog.State) error {
 		case now.Sub(first) < leftoverAge:
 			since[name] = first
 		case strings.HasPrefix(name, snapshot.SavepointPrefix):
-			err = l.server.deleteUnusedManifest(ctx, name)
+			err = l.gc.deleteUnusedManifest(ctx, name)
 		default:
-			err = l.server.sweepGone(ctx, l.server.node.View(), name)
+			err = l.gc.sweepGone(ctx, l.gc.raft.View(), name)
 		}
 		if err != nil {
 			return err
@@ -105,7 +105,7 @@ func (l *leftovers) forget(ctx context.Context, clean map[string]bool, now time.
 	if l.deleted = since; len(command.UIDs) == 0 {
 		return nil
 	}
-	_, err := l.server.node.Propose(ctx, command)
+	_, err := l.gc.raft.Propose(ctx, command)
 	return err
 }
 
@@ -114,23 +114,23 @@ func savepointName(sp *catalog.Savepoint) string {
 }
 
 // deleteUnusedManifest checks the catalog again, because a new savepoint of the same checkpoint has the same manifest.
-func (s *process) deleteUnusedManifest(ctx context.Context, name string) error {
-	if err := s.node.Barrier(ctx); err != nil {
+func (gc *garbageCollector) deleteUnusedManifest(ctx context.Context, name string) error {
+	if err := gc.raft.Barrier(ctx); err != nil {
 		return err
 	}
-	for sp := range s.node.View().Savepoints() {
+	for sp := range gc.raft.View().Savepoints() {
 		if savepointName(sp) == name {
 			return nil
 		}
 	}
-	return s.blobs.Delete(ctx, name)
+	return gc.objects.blobs.Delete(ctx, name)
 }
 
 // savedManifests reads the manifests of the savepoints whose files stand below a uid.
-func (s *process) savedManifests(ctx context.Context, view *catalog.State, uid string) ([]*snapshot.Manifest, error) {
+func (gc *garbageCollector) savedManifests(ctx context.Context, view *catalog.State, uid string) ([]*snapshot.Manifest, error) {
 	var out []*snapshot.Manifest
 	for sp := range view.SavepointsOf(uid) {
-		m, err := snapshot.ReadManifest(ctx, s.blobs, savepointName(sp), snapshot.Digest(sp.Manifest))
+		m, err := snapshot.ReadManifest(ctx, gc.objects.blobs, savepointName(sp), snapshot.Digest(sp.Manifest))
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the manifest of savepoint %s: %w", sp.ID, err)
 		}
@@ -141,21 +141,21 @@ func (s *process) savedManifests(ctx context.Context, view *catalog.State, uid s
 
 // sweepGone removes every object of a pipeline or an import that is gone, less
 // those that savepoints need.
-func (s *process) sweepGone(ctx context.Context, view *catalog.State, uid string) error {
+func (gc *garbageCollector) sweepGone(ctx context.Context, view *catalog.State, uid string) error {
 	if hasOwner(view, uid) {
 		return nil
 	}
-	needed, err := s.savedObjects(ctx, view, uid)
+	needed, err := gc.savedObjects(ctx, view, uid)
 	if err != nil {
 		return err
 	}
-	return s.deletePrefix(ctx, uid+"/", needed)
+	return gc.deletePrefix(ctx, uid+"/", needed)
 }
 
 // deletePrefix deletes the objects below a prefix, except for the needed ones.
-func (s *process) deletePrefix(ctx context.Context, prefix string, needed map[string]bool) error {
+func (gc *garbageCollector) deletePrefix(ctx context.Context, prefix string, needed map[string]bool) error {
 	var names []string
-	for info, err := range s.blobs.List(ctx, prefix) {
+	for info, err := range gc.objects.blobs.List(ctx, prefix) {
 		if err != nil {
 			return err
 		}
@@ -164,7 +164,7 @@ func (s *process) deletePrefix(ctx context.Context, prefix string, needed map[st
 		}
 	}
 	for _, name := range names {
-		if err := s.blobs.Delete(ctx, name); err != nil {
+		if err := gc.objects.blobs.Delete(ctx, name); err != nil {
 			return err
 		}
 	}

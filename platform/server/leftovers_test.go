@@ -80,9 +80,9 @@ sinks:
 	must(err)
 
 	now := time.Now()
-	left := leftovers{server: s, clock: func() time.Time { return now }}
+	left := leftovers{gc: s.controller().gc, clock: func() time.Time { return now }}
 	objects := func() (n int) {
-		for info, err := range s.blobs.List(ctx, "") {
+		for info, err := range s.controller().objects.blobs.List(ctx, "") {
 			must(err)
 			if strings.HasPrefix(info.Name, uid+"/") || strings.HasPrefix(info.Name, "savepoints/") {
 				n++
@@ -90,10 +90,10 @@ sinks:
 		}
 		return n
 	}
-	_, err = s.blobs.Put(ctx, "savepoints/"+uid+"/00000000000000000001/manifest-of-none", strings.NewReader("a manifest whose savepoint never came to be"))
+	_, err = s.controller().objects.blobs.Put(ctx, "savepoints/"+uid+"/00000000000000000001/manifest-of-none", strings.NewReader("a manifest whose savepoint never came to be"))
 	must(err)
 	for range 4 {
-		must(left.sweep(ctx, s.node.View()))
+		must(left.sweep(ctx, s.controller().raft.View()))
 		now = now.Add(2 * leftoverAge)
 	}
 	info, err := savepoints.GetSavepoint(ctx, connect.NewRequest(&weirv1.GetSavepointRequest{Id: id}))
@@ -104,12 +104,12 @@ sinks:
 	kept := objects()
 	_, err = savepoints.DeleteSavepoint(ctx, connect.NewRequest(&weirv1.DeleteSavepointRequest{Id: id}))
 	must(err)
-	must(left.sweep(ctx, s.node.View())) // what has just lost its name may be getting one
+	must(left.sweep(ctx, s.controller().raft.View())) // what has just lost its name may be getting one
 	if objects() != kept {
 		t.Errorf("%d of %d files went at once", kept-objects(), kept)
 	}
 	now = now.Add(2 * leftoverAge)
-	must(left.sweep(ctx, s.node.View()))
+	must(left.sweep(ctx, s.controller().raft.View()))
 	if n := objects(); n != 0 {
 		t.Errorf("%d files are left of a deleted pipeline and its deleted savepoint", n)
 	}

@@ -15,17 +15,17 @@ import (
 const defaultLetterQuota = 1 << 30
 
 // checkLetterQuota implements sink.Deps.CheckLetters.
-func (s *process) checkLetterQuota(ctx context.Context, config json.RawMessage) error {
+func (e *executor) checkLetterQuota(ctx context.Context, config json.RawMessage) error {
 	var sink struct{ Options struct{ Topic string } }
 	if err := json.Unmarshal(config, &sink); err != nil {
 		return err
 	}
 	namespace, name, _ := strings.Cut(sink.Options.Topic, "/")
-	t, err := s.findTopic(ctx, namespace, name)
+	t, err := e.cluster.findTopic(ctx, namespace, name)
 	if err != nil || !t.Late || t.MaxAge > 0 || t.MaxBytes > 0 || t.MaxMessages > 0 { // the user has created the topic, or chosen a retention
 		return err
 	}
-	js, err := jsdomain.New(s.conn)
+	js, err := jsdomain.New(e.nats.conn)
 	if err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (s *process) checkLetterQuota(ctx context.Context, config json.RawMessage) 
 	if err != nil {
 		return err
 	}
-	info, quota := stream.CachedInfo(), cmp.Or(s.options.letterQuota, defaultLetterQuota)
+	info, quota := stream.CachedInfo(), cmp.Or(e.options.letterQuota, defaultLetterQuota)
 	if required := info.Config.MaxBytes; required > 0 { // by the NATS account; the stream discards dead letters at that size
 		quota = min(quota, uint64(required)/2)
 	}

@@ -20,7 +20,7 @@ func TestAPipelineFailsAtTheQuotaOfItsDeadLetters(t *testing.T) {
 		t.Errorf("the job has failed with %q", text)
 	}
 	a.run(0, "topic set ids-dead-letters --max-age 30d")
-	if err := a.checkLetterQuota(a.ctx, []byte(`{"options":{"topic":"default/ids-dead-letters"}}`)); err != nil {
+	if err := a.controller().exec.checkLetterQuota(a.ctx, []byte(`{"options":{"topic":"default/ids-dead-letters"}}`)); err != nil {
 		t.Errorf("with a retention: %v", err)
 	}
 	a.run(0, "pipeline resume ids")

@@ -17,17 +17,17 @@ import (
 
 // topicOptions configures the topic service. Weir sets the subject mappings of the embedded NATS, and only tests those of
 // an external one.
-func (s *process) topicOptions() topics.Options {
-	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Sync: s.syncNATS, CheckOwner: s.verifyOwner, Owner: s.streamOwner, Log: s.log(), Clock: s.options.Clock}
-	o.SyncDelay, o.DeleteObject = s.natsSyncDelay(), s.blobs.Delete
-	o.AlwaysReplicate, o.NATSTokens = s.options.clustersNATS(), s.options.natsRequiresTokens()
-	if s.nats != nil {
-		o.PurgePoint, o.HasFiles, o.DiskFull = s.nats.PurgePoint, s.nats.HasFiles, s.diskFull
-		o.SetMapping, o.Trouble, o.Acknowledge = s.nats.SetMapping, s.nats.Trouble, s.nats.Acknowledge
+func (c *controllerRole) topicOptions() topics.Options {
+	o := topics.Options{Node: c.raft.Node, Conn: c.nats.conn, NATSURL: embednats.Public(c.nats.url()), Sync: c.broker.syncNATS, CheckOwner: c.ownership.verifyOwner, Owner: c.ownership.streamOwner, Log: c.log(), Clock: c.options.Clock}
+	o.SyncDelay, o.DeleteObject = c.nats.natsSyncDelay(), c.objects.blobs.Delete
+	o.AlwaysReplicate, o.NATSTokens = c.options.clustersNATS(), c.options.natsRequiresTokens()
+	if c.broker.embedded != nil {
+		o.PurgePoint, o.HasFiles, o.DiskFull = c.broker.embedded.PurgePoint, c.broker.embedded.HasFiles, c.broker.diskFull
+		o.SetMapping, o.Trouble, o.Acknowledge = c.broker.embedded.SetMapping, c.broker.embedded.Trouble, c.broker.embedded.Acknowledge
 		return o
 	}
 	o.CheckMapping = func(ctx context.Context, t jetstream.Topic) error {
-		return s.probeNATS(t.Sharded(), func(nc *nats.Conn) error {
+		return c.broker.probeNATS(t.Sharded(), func(nc *nats.Conn) error {
 			if err := jetstream.CheckMapping(ctx, nc, t); err != nil {
 				return err
 			}
@@ -39,18 +39,18 @@ func (s *process) topicOptions() topics.Options {
 
 // probeNATS calls probe with a separate connection, which ignores permission errors. With every, it does so for each
 // reachable server of the configured list, because each server has its own mappings.
-func (s *process) probeNATS(every bool, probe func(*nats.Conn) error) error {
-	if s.nats != nil {
-		return probe(s.conn)
+func (b *broker) probeNATS(every bool, probe func(*nats.Conn) error) error {
+	if b.embedded != nil {
+		return probe(b.nats.conn)
 	}
-	urls := []string{s.options.NATSURL}
+	urls := []string{b.options.NATSURL}
 	if every {
-		urls = strings.Split(s.options.NATSURL, ",")
+		urls = strings.Split(b.options.NATSURL, ",")
 	}
 	var unreachable []error
 	for _, url := range urls {
 		quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
-		nc, err := s.connectNATS(strings.TrimSpace(url), "weir-probe", quiet)
+		nc, err := b.nats.connectNATS(strings.TrimSpace(url), "weir-probe", quiet)
 		if err != nil {
 			unreachable = append(unreachable, err)
 			continue
@@ -68,9 +68,9 @@ func (s *process) probeNATS(every bool, probe func(*nats.Conn) error) error {
 }
 
 // mappingFindings tests the subject mappings of the topics that have several streams.
-func (s *process) mappingFindings(ctx context.Context) ([]rpc.Finding, error) {
+func (b *broker) mappingFindings(ctx context.Context) ([]rpc.Finding, error) {
 	var sharded []jetstream.Topic
-	for t := range s.node.View().Topics("") {
+	for t := range b.raft.View().Topics("") {
 		if t.Streams > 1 && len(sharded) < maxTopicProbes {
 			sharded = append(sharded, topics.Convert(t))
 		}
@@ -79,7 +79,7 @@ func (s *process) mappingFindings(ctx context.Context) ([]rpc.Finding, error) {
 		return nil, nil
 	}
 	var found []rpc.Finding
-	err := s.probeNATS(true, func(nc *nats.Conn) error {
+	err := b.probeNATS(true, func(nc *nats.Conn) error {
 		for _, t := range sharded {
 			err := jetstream.CheckMapping(ctx, nc, t)
 			if errors.Is(err, jetstream.ErrMapping) {
@@ -95,14 +95,14 @@ func (s *process) mappingFindings(ctx context.Context) ([]rpc.Finding, error) {
 }
 
 // checkTopics adds the findings about subject mappings to those about streams.
-func (s *process) checkTopics() rpc.Check {
-	streams := rpc.CheckTopics(s.node, s.conn, s.singleNATS())
+func (b *broker) checkTopics() rpc.Check {
+	streams := rpc.CheckTopics(b.raft.Node, b.nats.conn, b.singleNATS())
 	return rpc.Check{Name: streams.Name, Do: func(ctx context.Context) ([]rpc.Finding, error) {
 		found, err := streams.Do(ctx)
 		if err != nil {
 			return nil, err
 		}
-		wrong, err := s.mappingFindings(ctx)
+		wrong, err := b.mappingFindings(ctx)
 		return append(wrong, found...), err
 	}}
 }

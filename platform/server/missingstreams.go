@@ -25,20 +25,20 @@ func missingStreams(dataDir string) string {
 
 // requireStreams keeps a single server from creating the topics of its catalog again without their records. If the streams are
 // missing, it opens the catalog before NATS can create their directory.
-func (s *process) requireStreams(ctx context.Context) error {
-	o := &s.options
+func (c *controllerRole) requireStreams(ctx context.Context) error {
+	o := &c.options
 	dir := missingStreams(o.DataDir)
-	if dir == "" || !o.has(RoleController) || o.NATSURL != "" || o.AwaitJoin || len(o.RaftPeers) > 1 {
+	if dir == "" || o.NATSURL != "" || o.AwaitJoin || len(o.RaftPeers) > 1 {
 		return nil
 	}
-	if err := s.openNode(ctx); err != nil {
+	if err := c.openCatalog(ctx); err != nil {
 		return err
 	}
-	if err := s.node.Ready(ctx); err != nil {
+	if err := c.raft.Ready(ctx); err != nil {
 		return fmt.Errorf("failed while waiting for a leader: %w", err)
 	}
 	_, natsErr := os.Stat(filepath.Join(o.DataDir, "nats"))
-	for t := range s.node.View().Topics("") {
+	for t := range c.raft.View().Topics("") {
 		if topics.Convert(t).Late && natsErr == nil { // its stream is created with its first record, and so is the directory
 			continue
 		}

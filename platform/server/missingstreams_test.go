@@ -18,7 +18,7 @@ func TestAServerDoesNotReplaceMissingStreamsUntilTheLossIsAccepted(t *testing.T)
 			return err
 		}
 		if topic != "" {
-			if _, err := s.topics.Create(t.Context(), &weirv1.CreateTopicRequest{Name: topic}); err != nil {
+			if _, err := s.controller().services.topics.Create(t.Context(), &weirv1.CreateTopicRequest{Name: topic}); err != nil {
 				t.Error(err)
 			}
 		}

@@ -37,7 +37,7 @@ func TestAReadTokenSendsRequestsOnlyIfTheNamespaceAllowsIt(t *testing.T) {
 	s := launchForTest(t, Options{})
 	run := func(role catalog.Role, sql string) error {
 		ctx := auth.With(t.Context(), auth.Principal{ID: "id", Role: role, Namespace: "default"})
-		return s.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: strings.ReplaceAll(sql, "URL", api.URL), Follow: strings.Contains(sql, "'http'")}, func(r *weirv1.RunQueryResponse) error {
+		return s.controller().services.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: strings.ReplaceAll(sql, "URL", api.URL), Follow: strings.Contains(sql, "'http'")}, func(r *weirv1.RunQueryResponse) error {
 			if r.GetReason() != "" {
 				return errors.New(r.GetReason())
 			}

@@ -25,17 +25,17 @@ func TestOnlyWorkersReceiveTheCredentialsOfAnExternalNATS(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if _, err := s.topics.Create(t.Context(), &weirv1.CreateTopicRequest{Name: "flights"}); err != nil {
+	if _, err := s.controller().services.topics.Create(t.Context(), &weirv1.CreateTopicRequest{Name: "flights"}); err != nil {
 		t.Fatal(err)
 	}
-	topic, err := s.topics.Get(t.Context(), &weirv1.GetTopicRequest{Name: "flights"})
+	topic, err := s.controller().services.topics.Get(t.Context(), &weirv1.GetTopicRequest{Name: "flights"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if line := topic.GetPublishExample(); !strings.Contains(line, "--server nats://"+address) || strings.Contains(topic.String(), "s3cret") {
 		t.Errorf("a reader is told %s", topic)
 	}
-	if told := s.aboutCluster().NATSURL; told != "nats://weir:s3cret@"+address {
+	if told := s.controller().aboutCluster().NATSURL; told != "nats://weir:s3cret@"+address {
 		t.Errorf("a worker is told %s", told)
 	}
 }

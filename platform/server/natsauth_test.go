@@ -61,8 +61,8 @@ func TestANATSTokenCannotWriteToAnotherNamespace(t *testing.T) {
 		}
 	}
 	token := api.createToken(s, `{"role":"deploy","namespace":"team"}`, admin...)
-	own, _ := s.topics.Topic("team", "own")
-	pay, _ := s.topics.Topic("default", "pay")
+	own, _ := s.controller().services.topics.Topic("team", "own")
+	pay, _ := s.controller().services.topics.Topic("default", "pay")
 	ownSubject, paySubject, stream := own.PublicSubject("0"), pay.PublicSubject("0"), own.Shards()[0].Stream
 	inbox := "_INBOX." + strings.Split(token, "_")[1]
 	_, info := api.send(s, "POST /weir.v1.TopicService/GetTopic", `{"namespace":"team","name":"own"}`, "Authorization", auth.Bearer(token))

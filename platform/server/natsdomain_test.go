@@ -25,7 +25,9 @@ func TestAClusterUsesJetStreamBehindALeafNode(t *testing.T) {
 	a.apply("counts", countView, false)
 	a.publish(`{"k":"a"}`, `{"k":"b"}`, `{"k":"a"}`)
 	a.await("SELECT n FROM totals", "[[3]]")
-	eventually(t, "the checkpoint log is used", func() bool { return a.tier.Available() && a.tier.Err() == nil })
+	eventually(t, "the checkpoint log is used", func() bool {
+		return a.controller().objects.tier.Available() && a.controller().objects.tier.Err() == nil
+	})
 	if out := a.run(0, "topic read events --from start --until-end"); strings.Count(out, `"k"`) != 3 {
 		t.Errorf("topic read:\n%s", out)
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-func (s *process) authorizeNATS(token string) *embednats.Grant {
-	if auth.ShowsKey(auth.Bearer(token), s.localToken) {
+func (b *broker) authorizeNATS(token string) *embednats.Grant {
+	if auth.ShowsKey(auth.Bearer(token), b.localToken) {
 		return fullNATSGrant(auth.Loopback)
 	}
-	return natsGrant(s.node.View(), token, s.options.Clock())
+	return natsGrant(b.raft.View(), token, b.options.Clock())
 }
 
 func fullNATSGrant(user string) *embednats.Grant {

@@ -26,70 +26,73 @@ import (
 )
 
 // newOperator creates an operator that is connected to this process.
-func (s *process) newOperator(kind string) (operator.Operator, error) {
+func (e *executor) newOperator(kind string) (operator.Operator, error) {
 	return registry.New(kind, registry.Deps{
-		Source:        source.Deps{Open: s.openSource, Writers: s.topicWriters, Checkpoints: s.blobs, Answers: &s.answers},
-		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.outputSync(), TopicThrottle: s.topicThrottle, DurableTopics: s.options.NATSURL == "", AwaitedID: planner.CommittedID, Place: markedPlace, CheckLetters: s.checkLetterQuota},
-		Lookup:        lookupjoin.Deps{Open: s.openLookup, Answers: &s.answers},
-		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, Trials: &s.rollbacks, BeforeCall: s.resetInstances(), Endpoints: s.endpoints, Processes: s.endpoints, Secret: s.findSecret},
-		Tables:        changelognormalize.Deps{Topic: s.topicLayout},
-		AuthorizeFile: s.authorizeFile,
+		Source:        source.Deps{Open: e.openSource, Writers: e.cluster.topicWriters, Checkpoints: e.objects.blobs, Answers: &e.answers},
+		Sink:          sink.Deps{Open: e.openSink, OnDisk: e.outputSync(), TopicThrottle: e.topicThrottle, DurableTopics: e.options.NATSURL == "", AwaitedID: planner.CommittedID, Place: markedPlace, CheckLetters: e.checkLetterQuota},
+		Lookup:        lookupjoin.Deps{Open: e.openLookup, Answers: &e.answers},
+		Functions:     udf.Deps{Modules: e.modules, Metrics: &e.users, Quotas: &e.quotas, Trials: &e.rollbacks, BeforeCall: e.resetInstances(), Endpoints: e.endpoints, Processes: e.endpoints, Secret: e.findSecret},
+		Tables:        changelognormalize.Deps{Topic: e.topicLayout},
+		AuthorizeFile: e.authorizeFile,
 	})
 }
 
 // newIsolatedOperator creates an operator that reports no metrics and has no access to external systems.
-func (s *process) newIsolatedOperator(kind string) (operator.Operator, error) {
-	return registry.New(kind, registry.Deps{Functions: udf.Deps{Modules: s.modules, Quotas: &s.quotas, Secret: s.findSecret}})
+func (e *executor) newIsolatedOperator(kind string) (operator.Operator, error) {
+	return registry.New(kind, registry.Deps{Functions: udf.Deps{Modules: e.modules, Quotas: &e.quotas, Secret: e.findSecret}})
 }
 
-func (s *process) topicLayout(ctx context.Context, name string) (changelognormalize.Layout, error) {
+func (e *executor) topicLayout(ctx context.Context, name string) (changelognormalize.Layout, error) {
 	namespace, name, _ := strings.Cut(name, "/")
-	t, err := s.findTopic(ctx, namespace, name)
+	t, err := e.cluster.findTopic(ctx, namespace, name)
 	return changelognormalize.Layout{Incarnation: t.Incarnation, Streams: t.Streams}, err
 }
 
-func (s *process) endpoints(ctx context.Context) endpoint.Env {
-	env := s.environment().Endpoints(ctx)
-	env.Intercept = s.answers.Record(connector.CallerOf(ctx).PipelineUID)
+func (e *executor) endpoints(ctx context.Context) endpoint.Env {
+	env := e.environment().Endpoints(ctx)
+	env.Intercept = e.answers.Record(connector.CallerOf(ctx).PipelineUID)
 	return env
 }
 
 // openDisk makes an empty place for state on disk. What a former process left there
 // belonged to attempts that have ended; it is deleted beside the work.
-func (s *process) openDisk(running context.Context) error {
-	cache := filepath.Join(s.options.DataDir, "cache")
+func (e *executor) openDisk(running context.Context) error {
+	cache := filepath.Join(e.options.DataDir, "cache")
 	dir, former := filepath.Join(cache, "state"), filepath.Join(cache, "former")
 	if err := leaveBehind(dir, former); err != nil {
 		return err
 	}
-	s.tasks.Go(func() {
+	e.tasks.Go(func() {
 		if err := discard(running, former); err != nil && running.Err() == nil {
-			s.log().Warn("cannot delete the state left by a previous process; will retry at the next start", "folder", former, "error", err)
+			e.log().Warn("cannot delete the state left by a previous process; will retry at the next start", "folder", former, "error", err)
 		}
 	})
 	var err error
-	s.disk, err = backends.OpenDisk(disk.StoreOptions{
-		Dir: dir, MemoryBytes: s.options.StateBytes, Account: s.memory, Limit: s.manageDiskSpace(running), Log: s.log(),
-		LocalCopy: s.remoteBlobs && (s.cache == nil || s.options.CachePercent < 0),
+	e.disk, err = backends.OpenDisk(disk.StoreOptions{
+		Dir: dir, MemoryBytes: e.options.StateBytes, Account: e.memory, Limit: e.objects.manageDiskSpace(running), Log: e.log(),
+		LocalCopy: e.objects.remote && (e.objects.cache == nil || e.options.CachePercent < 0),
 	})
+	if err == nil {
+		e.shutdown.add(stepStateDisk, e.disk.Close)
+	}
 	return err
 }
 
 // newState opens a backend where the graph wants the state.
-func (s *process) newState(at jobgraph.Backend, o state.Options) (state.Backend, error) {
-	return s.options.StateBackend.Open(o, func() (state.Backend, error) {
-		return backends.Auto(o, at == jobgraph.OnDisk, func() (backends.Disk, error) { return s.disk, nil })
+func (e *executor) newState(at jobgraph.Backend, o state.Options) (state.Backend, error) {
+	return e.options.StateBackend.Open(o, func() (state.Backend, error) {
+		return backends.Auto(o, at == jobgraph.OnDisk, func() (backends.Disk, error) { return e.disk, nil })
 	})
 }
 
 // resetInstances closes instances at random before calls, for tests of the rule
 // that nothing survives a call.
-func (s *process) resetInstances() func(*wasmhost.Instance) error {
-	if s.options.ResetInstances <= 0 {
+func (e *executor) resetInstances() func(*wasmhost.Instance) error {
+	if e.options.ResetInstances <= 0 {
 		return nil
 	}
 	return func(in *wasmhost.Instance) error {
-		if rand.Float64() < s.options.ResetInstances {
+		if rand.Float64() < e.options.ResetInstances {
 			return in.Close(context.Background())
 		}
 		return nil
@@ -97,11 +100,11 @@ func (s *process) resetInstances() func(*wasmhost.Instance) error {
 }
 
 // outputSync returns sink.Deps.OnDisk. A sole controller syncs its embedded NATS server before it commits.
-func (s *process) outputSync() func() func(context.Context) (bool, error) {
-	if s.nats != nil && s.options.RaftListen == "" {
+func (e *executor) outputSync() func() func(context.Context) (bool, error) {
+	if e.nats.embedded && e.options.RaftListen == "" {
 		return nil
 	}
-	return s.logDisk.Begin
+	return e.nats.disk.Begin
 }
 
 // markedPlace implements sink.Deps.Place.

@@ -1,5 +1,5 @@
-// Package server wires the parts of Weir into a process: storage, log, catalog,
-// controller, worker and API. It is the only place that knows all of them.
+// Package server wires the parts of Weir into a process: storage, NATS, catalog, controller, worker and API. The type
+// process describes its layers, startup.go the order of startup, and shutdown.go that of shutdown.
 package server
 
 import (
@@ -10,6 +10,7 @@ import (
 	"net"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/auth"
@@ -63,93 +64,25 @@ const maxDefaultStateBytes = 4 << 30
 
 // Options are the settings of a server.
 type Options struct {
+	SecurityOptions
+	ClusterOptions
+	NATSOptions
+	ResourceOptions
+	TelemetryOptions
+
 	DataDir string
 	Listen  string // host:port of the one HTTP port
 	// Postgres is host:port where Postgres's clients are answered; empty: nowhere. Without
 	// a host it is that of Listen.
-	Postgres  string
-	Auth      auth.Mode
-	PlainHTTP bool // an open port without TLS is wanted
-	TLS       tlsfiles.Files
-	// SecretsKeyFile has the key of secrets; empty: one of its own in DataDir.
-	SecretsKeyFile string
-	// FirstTokens is a file with the tokens of a new cluster; empty: it makes one, in DataDir.
-	FirstTokens string
-	// CORSOrigins are the origins of the web pages that can use the plain HTTP API.
-	CORSOrigins []string
-	// ShareCredentials are the namespaces that may use the cloud and Kerberos credentials of this process.
-	ShareCredentials []string
-	// LocalReads makes a controller answer lookups and subscriptions itself while another controller leads.
-	LocalReads bool
-	// Trust is a PEM file of the authorities that other processes of the cluster
-	// have their certificates from; empty: TLS.CA, or what the system trusts.
-	Trust      string
-	SignIn     signin.Options // by an identity provider
-	Token      string         // that a process shows to the controllers it joins
-	Durability Durability
-	BlobURL    string // where objects are, as bloburl.Open takes it; empty: the folder blobs in DataDir
-	NATSURL    string // an existing NATS; empty: the embedded one
-	NATSLogin  embednats.Login
-	// NATSDomain is the JetStream domain of the external NATS servers. A process that joins uses that of the controllers.
-	NATSDomain string
-	// NATSSyncsAlways declares that the external NATS servers have sync_interval: always.
-	NATSSyncsAlways bool
-	LogBytes        int64 // most that topics may take of the embedded one's disk; 0: what is free, but for a reserve
+	Postgres string
+	BlobURL  string // where objects are, as bloburl.Open takes it; empty: the folder blobs in DataDir
 	// SavepointInterval and SavepointRetention are the defaults of scheduled savepoints; see savepoints.Schedule.
 	SavepointInterval, SavepointRetention time.Duration
 	// LetterAge and LetterBytes are the retention of new dead-letter topics. 0 means unlimited.
 	LetterAge   time.Duration
 	LetterBytes int64
-	NATSListen  string // where the embedded NATS takes plain clients; empty: nowhere
-	// NATSPeers are the NATSClusterListen addresses of three controllers that cluster their embedded NATS servers.
-	NATSPeers         []string
-	NATSClusterListen string
-	NodeID            string
-	RaftListen        string
-	RaftTLS           bool // Raft uses mutual TLS with the CAs of Trust, even if TLS.CA is empty
-	RaftPeers         []raftmeta.Peer
-	AwaitJoin         bool // begin as a controller that the leader has yet to add
-	Slots             int
-	Roles             []Role // none: all
-	// EagerBytes is up to which size a task's state of an operator is loaded before
-	// the task reads, for what is larger is loaded while it is used. 0: DefaultEagerBytes, below 0: none.
-	EagerBytes int64
-	// MemoryBytes is the memory limit of the process. 0: memory.DefaultLimit.
-	MemoryBytes int64
-	// OwnsProcess lets the server adjust the Go runtime to MemoryBytes.
-	OwnsProcess bool
-	// QueryBytes is the memory limit of each ad hoc query. 0: half of the budget.
-	QueryBytes int64
-	// QueryTimeout is the time limit of ad hoc queries over bounded input. 0: none.
-	QueryTimeout time.Duration
-	// StateBytes is the memory of all keyed state on disk in this process. 0: half of the budget, up to
-	// maxDefaultStateBytes.
-	StateBytes int64
-	// CacheBytes is how much of the disk objects of a store that is far away may take.
-	// 0: cacheblob.DefaultMaxBytes, below 0: none are kept.
-	CacheBytes int64
-	// CachePercent lets the cache of a worker grow beyond CacheBytes, to this share of the space that other files leave.
-	// If it is negative, state on disk has a local copy outside the cache instead.
-	CachePercent int
-	// DiskBytes limits the size of DataDir by failing the tasks with the most state on disk. 0: no limit.
-	DiskBytes int64
-	// Join are URLs of controllers, for a process that is none.
-	Join []string
-	// Advertise is host:port where other processes reach this one's Listen; empty: Listen itself.
-	Advertise string
-	// WorkerID names the worker across restarts; empty: made from NodeID.
-	WorkerID string
-	// MetricsTo are who gets the metrics without asking, as package push reads them, and MetricsEvery how often.
-	MetricsTo      []string
-	MetricsEvery   time.Duration // 0: push.DefaultEvery
-	MetricsHeaders string        // name=value,name=value
-	// TracesTo are collectors that are told of the ways of single records, as package trace reads them, and TracesShare is
-	// how many of those that come without a trace are followed. MetricsHeaders go with them too.
-	TracesTo    []string
-	TracesShare float64
 	Version     string
-	Revision    string // the commit it was built from, for metrics
-	Log         *slog.Logger
+	Revision    string                // the commit it was built from, for metrics
 	Clock       func() time.Time      // nil: time.Now
 	patience    scheduler.ScaleDelays // with load, in tests
 	// letterQuota replaces defaultLetterQuota, in tests.
@@ -163,11 +96,108 @@ type Options struct {
 	StateBackend   custombackend.Factory
 }
 
+// SecurityOptions configure TLS, authentication and secrets.
+type SecurityOptions struct {
+	Auth      auth.Mode
+	PlainHTTP bool // an open port without TLS is wanted
+	TLS       tlsfiles.Files
+	// Trust is a PEM file of the authorities that other processes of the cluster
+	// have their certificates from; empty: TLS.CA, or what the system trusts.
+	Trust string
+	Token string // that a process shows to the controllers it joins
+	// FirstTokens is a file with the tokens of a new cluster; empty: it makes one, in DataDir.
+	FirstTokens string
+	SignIn      signin.Options // by an identity provider
+	// CORSOrigins are the origins of the web pages that can use the plain HTTP API.
+	CORSOrigins []string
+	// SecretsKeyFile has the key of secrets; empty: one of its own in DataDir.
+	SecretsKeyFile string
+	// ShareCredentials are the namespaces that may use the cloud and Kerberos credentials of this process.
+	ShareCredentials []string
+}
+
+// ClusterOptions identify the process, and connect it to the others.
+type ClusterOptions struct {
+	Roles  []Role // none: all
+	NodeID string
+	// WorkerID names the worker across restarts; empty: made from NodeID.
+	WorkerID string
+	// Advertise is host:port where other processes reach this one's Listen; empty: Listen itself.
+	Advertise string
+	// Join are URLs of controllers, for a process that is none.
+	Join       []string
+	RaftListen string
+	RaftTLS    bool // Raft uses mutual TLS with the CAs of Trust, even if TLS.CA is empty
+	RaftPeers  []raftmeta.Peer
+	AwaitJoin  bool // begin as a controller that the leader has yet to add
+	// LocalReads makes a controller answer lookups and subscriptions itself while another controller leads.
+	LocalReads bool
+}
+
+// NATSOptions select and configure the NATS server that stores topics.
+type NATSOptions struct {
+	Durability Durability
+	NATSURL    string // an existing NATS; empty: the embedded one
+	NATSLogin  embednats.Login
+	// NATSDomain is the JetStream domain of the external NATS servers. A process that joins uses that of the controllers.
+	NATSDomain string
+	// NATSSyncsAlways declares that the external NATS servers have sync_interval: always.
+	NATSSyncsAlways bool
+	LogBytes        int64  // most that topics may take of the embedded one's disk; 0: what is free, but for a reserve
+	NATSListen      string // where the embedded NATS takes plain clients; empty: nowhere
+	// NATSPeers are the NATSClusterListen addresses of three controllers that cluster their embedded NATS servers.
+	NATSPeers         []string
+	NATSClusterListen string
+}
+
+// ResourceOptions limit the slots, memory and disk space of the process.
+type ResourceOptions struct {
+	Slots int
+	// MemoryBytes is the memory limit of the process. 0: memory.DefaultLimit.
+	MemoryBytes int64
+	// OwnsProcess lets the server adjust the Go runtime to MemoryBytes.
+	OwnsProcess bool
+	// QueryBytes is the memory limit of each ad hoc query. 0: half of the budget.
+	QueryBytes int64
+	// QueryTimeout is the time limit of ad hoc queries over bounded input. 0: none.
+	QueryTimeout time.Duration
+	// StateBytes is the memory of all keyed state on disk in this process. 0: half of the budget, up to
+	// maxDefaultStateBytes.
+	StateBytes int64
+	// EagerBytes is up to which size a task's state of an operator is loaded before
+	// the task reads, for what is larger is loaded while it is used. 0: DefaultEagerBytes, below 0: none.
+	EagerBytes int64
+	// CacheBytes is how much of the disk objects of a store that is far away may take.
+	// 0: cacheblob.DefaultMaxBytes, below 0: none are kept.
+	CacheBytes int64
+	// CachePercent lets the cache of a worker grow beyond CacheBytes, to this share of the space that other files leave.
+	// If it is negative, state on disk has a local copy outside the cache instead.
+	CachePercent int
+	// DiskBytes limits the size of DataDir by failing the tasks with the most state on disk. 0: no limit.
+	DiskBytes int64
+}
+
+// TelemetryOptions configure the server log, and the export of metrics and traces.
+type TelemetryOptions struct {
+	Log *slog.Logger
+	// MetricsTo are who gets the metrics without asking, as package push reads them, and MetricsEvery how often.
+	MetricsTo      []string
+	MetricsEvery   time.Duration // 0: push.DefaultEvery
+	MetricsHeaders string        // name=value,name=value
+	// TracesTo are collectors that are told of the ways of single records, as package trace reads them, and TracesShare is
+	// how many of those that come without a trace are followed. MetricsHeaders go with them too.
+	TracesTo    []string
+	TracesShare float64
+}
+
 func (o *Options) letters() catalog.Retention {
 	return catalog.Retention{MaxAgeMs: o.LetterAge.Milliseconds(), MaxBytes: o.LetterBytes}
 }
 
 func (o *Options) has(r Role) bool { return slices.Contains(o.Roles, r) }
+
+// soleController reports whether this process is a controller that no other controller can join.
+func (o *Options) soleController() bool { return o.has(RoleController) && o.RaftListen == "" }
 
 func (o Options) normalize() (Options, error) {
 	if o.DataDir == "" {
@@ -285,4 +315,21 @@ func (o Options) normalize() (Options, error) {
 
 func (o *Options) protection() auth.Protection {
 	return auth.Protection{Listen: o.Listen, Mode: o.Auth, TLS: o.TLS.Cert != "", PlainHTTP: o.PlainHTTP}
+}
+
+// blobURL names the store of a controller.
+func (o *Options) blobURL() string {
+	if o.BlobURL != "" {
+		return o.BlobURL
+	}
+	return folderScheme + filepath.Join(o.DataDir, "blobs")
+}
+
+// blobDir is the store's folder; empty if it is none.
+func (o *Options) blobDir() string {
+	dir, ok := strings.CutPrefix(o.blobURL(), folderScheme)
+	if !ok {
+		return ""
+	}
+	return dir
 }

@@ -61,35 +61,27 @@ func destinationsOf(g *jobgraph.Graph) (digests []string) {
 	return digests
 }
 
-// claimant returns the ID in this cluster's claims, which differs between a data directory and its copy.
-func (s *process) claimant() string {
-	if s.node == nil {
-		return dirorigin.Digest(s.cluster())
-	}
-	return dirorigin.Digest(s.streamOwner().ID)
-}
-
 // admitOutput returns a permanent error if another cluster runs a pipeline. An unavailable NATS does not delay a pipeline,
 // which may not use it; watchOutputClaims repeats the check.
-func (s *process) admitOutput(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph) error {
+func (e *executor) admitOutput(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph) error {
 	q := outputQuestion{p.Namespace, p.Name, destinationsOf(g)}
-	if s.nats != nil || p.Hidden() || len(q.Destinations) == 0 || !s.conn.IsConnected() {
+	if e.nats.embedded || p.Hidden() || len(q.Destinations) == 0 || !e.nats.conn.IsConnected() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, quickClaimTimeout)
 	defer cancel()
-	err := s.claimOutput(ctx, q)
+	err := e.claimOutput(ctx, q)
 	if errors.Is(err, errRunsElsewhere) {
 		return fmt.Errorf("cannot start pipeline %s: %w; stop it in that cluster, and then resume it here: %w", p.Name, err, connector.ErrPermanent)
 	}
 	if err != nil && !errors.Is(err, jetstream.ErrStreamNotFound) { // the embedded NATS of a controller has no claims
-		s.log().Debug("cannot check whether another cluster runs the pipeline", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
+		e.log().Debug("cannot check whether another cluster runs the pipeline", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
 	}
 	return nil
 }
 
-func (s *process) claimOutput(ctx context.Context, q outputQuestion) error {
-	js, err := jsdomain.New(s.conn)
+func (e *executor) claimOutput(ctx context.Context, q outputQuestion) error {
+	js, err := jsdomain.New(e.nats.conn)
 	if err != nil {
 		return err
 	}
@@ -97,7 +89,7 @@ func (s *process) claimOutput(ctx context.Context, q outputQuestion) error {
 	if err != nil {
 		return err
 	}
-	self, subject := s.claimant(), outputClaimPrefix+dirorigin.Digest(catalog.Key(q.Namespace, q.Name))
+	self, subject := e.cluster.claimant(), outputClaimPrefix+dirorigin.Digest(catalog.Key(q.Namespace, q.Name))
 	for range maxClaimRaces {
 		var version uint64
 		switch claim, err := stream.GetLastMsgForSubject(ctx, subject); {
@@ -105,7 +97,7 @@ func (s *process) claimOutput(ctx context.Context, q outputQuestion) error {
 		case err != nil || string(claim.Data) == self:
 			return err
 		default:
-			if err := s.askClaimant(ctx, string(claim.Data), q); err != nil {
+			if err := e.nats.askClaimant(ctx, string(claim.Data), q); err != nil {
 				return err
 			}
 			version = claim.Sequence
@@ -119,27 +111,27 @@ func (s *process) claimOutput(ctx context.Context, q outputQuestion) error {
 
 // askClaimant returns errRunsElsewhere if a cluster confirms that it runs a pipeline. A cluster that does not respond loses its
 // claim, and notices that when it returns.
-func (s *process) askClaimant(ctx context.Context, claimant string, q outputQuestion) error {
+func (c *natsClient) askClaimant(ctx context.Context, claimant string, q outputQuestion) error {
 	question, err := json.Marshal(q)
 	if err != nil {
 		return err
 	}
-	if reply, _ := requestRunning(ctx, s.conn, outputQuestionPrefix+claimant, question); reply != nil && string(reply.Data) == stillRunning {
+	if reply, _ := requestRunning(ctx, c.conn, outputQuestionPrefix+claimant, question); reply != nil && string(reply.Data) == stillRunning {
 		return errRunsElsewhere
 	}
 	return nil
 }
 
-func (s *process) answerOutputQuestion(ctx context.Context, m *nats.Msg) {
+func (c *controllerRole) answerOutputQuestion(ctx context.Context, m *nats.Msg) {
 	var q outputQuestion
 	var answer []byte
 	if json.Unmarshal(m.Data, &q) != nil {
 		return
 	}
-	if p, ok := s.node.View().PipelineNamed(q.Namespace, q.Name); ok && pipelines.Runs(p) && s.foreignStore() == nil {
+	if p, ok := c.raft.View().PipelineNamed(q.Namespace, q.Name); ok && pipelines.Runs(p) && c.ownership.foreignStore() == nil {
 		ctx, cancel := context.WithTimeout(ctx, runningTimeout/2)
 		defer cancel()
-		g, err := s.pipelines.Graph(ctx, p)
+		g, err := c.services.pipelines.Graph(ctx, p)
 		if err != nil || slices.ContainsFunc(destinationsOf(g), func(d string) bool { return slices.Contains(q.Destinations, d) }) {
 			answer = []byte(stillRunning)
 		}
@@ -149,53 +141,53 @@ func (s *process) answerOutputQuestion(ctx context.Context, m *nats.Msg) {
 
 // watchOutputClaims makes a controller respond to other clusters, from before its first job starts. After a reconnection to
 // NATS, it interrupts the pipelines that another cluster has started in the meantime.
-func (s *process) watchOutputClaims(ctx context.Context) {
-	if s.nats != nil {
+func (c *controllerRole) watchOutputClaims(ctx context.Context) {
+	if c.broker.embedded != nil {
 		return
 	}
 	var subscription *nats.Subscription
 	hasStream := false
 	prepare := func() {
-		if subject := outputQuestionPrefix + s.claimant(); subscription == nil || subscription.Subject != subject {
+		if subject := outputQuestionPrefix + c.exec.cluster.claimant(); subscription == nil || subscription.Subject != subject {
 			_ = subscription.Unsubscribe() // it fails only without a subscription or a connection
-			subscription, _ = s.conn.QueueSubscribe(subject, "controllers", func(m *nats.Msg) { s.answerOutputQuestion(ctx, m) })
+			subscription, _ = c.nats.conn.QueueSubscribe(subject, "controllers", func(m *nats.Msg) { c.answerOutputQuestion(ctx, m) })
 		}
-		if !hasStream && s.conn.IsConnected() {
-			hasStream = s.createOriginStream(ctx)
+		if !hasStream && c.nats.conn.IsConnected() {
+			hasStream = c.nats.createOriginStream(ctx)
 		}
 	}
 	prepare()
-	reconnects := s.conn.Stats().Reconnects
-	s.tasks.Go(func() {
+	reconnects := c.nats.conn.Stats().Reconnects
+	c.tasks.Go(func() {
 		for backoff.Sleep(ctx, tick.Next(outputWatchEvery)) {
 			prepare()
-			if now := s.conn.Stats().Reconnects; now != reconnects && s.conn.IsConnected() {
+			if now := c.nats.conn.Stats().Reconnects; now != reconnects && c.nats.conn.IsConnected() {
 				reconnects = now
-				s.interruptDuplicates(ctx)
+				c.interruptDuplicates(ctx)
 			}
 		}
 	})
 }
 
 // createOriginStream reports whether another attempt is pointless, because the stream exists or NATS has rejected it.
-func (s *process) createOriginStream(ctx context.Context) bool {
+func (c *natsClient) createOriginStream(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, quickClaimTimeout)
 	defer cancel()
-	js, err := jsdomain.New(s.conn)
+	js, err := jsdomain.New(c.conn)
 	if err == nil {
-		err = (&originRegistry{conn: s.conn, js: js}).createStream(ctx)
+		err = (&originRegistry{conn: c.conn, js: js}).createStream(ctx)
 	}
 	rejected, ok := errors.AsType[*jetstream.APIError](err)
 	return err == nil || ok && rejected.Code != http.StatusServiceUnavailable
 }
 
-func (s *process) interruptDuplicates(ctx context.Context) {
-	for p := range s.node.View().Pipelines("") {
-		if !s.node.Leads() || !p.Job.State.HasTasks() {
+func (c *controllerRole) interruptDuplicates(ctx context.Context) {
+	for p := range c.raft.View().Pipelines("") {
+		if !c.raft.Leads() || !p.Job.State.HasTasks() {
 			continue
 		}
-		if g, err := s.pipelines.Graph(ctx, p); err == nil && s.admitOutput(ctx, p, g) != nil {
-			s.controller.Tell(scheduler.InterruptRequested{UID: p.UID}) // the next attempt fails with the cause
+		if g, err := c.services.pipelines.Graph(ctx, p); err == nil && c.exec.admitOutput(ctx, p, g) != nil {
+			c.services.scheduler.Tell(scheduler.InterruptRequested{UID: p.UID}) // the next attempt fails with the cause
 		}
 	}
 }

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/dirorigin"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/control/storeowner"
 	"github.com/weirstream/weir/platform/protocol/rpc"
@@ -22,58 +24,71 @@ const (
 	maxListedUnknown = 1000
 )
 
+// ownership decides whether a controller may delete objects, streams and replication slots, which a copy of its catalog
+// also names. It implements controller.Ownership.
+type ownership struct {
+	*node
+	raft    *raftNode
+	nats    *natsClient
+	objects *objectStore
+
+	origin          *dirorigin.Tracker
+	owner           *storeowner.Owner // nil if the object store is inside the data directory
+	claimedProgress atomic.Uint64     // see renewClaim
+}
+
 // openOwner makes a controller's deletions depend on its claim. A store inside the data directory requires no claim,
 // because each copy of the catalog has its own copy of the store.
-func (s *process) openOwner() {
-	if s.node == nil || s.options.BlobURL == "" {
+func (own *ownership) openOwner() {
+	if own.options.BlobURL == "" {
 		return
 	}
-	s.owner = storeowner.New(storeowner.Options{Catalog: s.node, Store: s.store, Name: shownURL(s.blobURL()), Yields: s.yieldsStore, Log: s.log()})
-	s.blobs = s.owner.Guard(s.blobs)
+	own.owner = storeowner.New(storeowner.Options{Catalog: own.raft.Node, Store: own.objects.store, Name: shownURL(own.options.blobURL()), Yields: own.yieldsStore, Log: own.log()})
+	own.objects.blobs = own.owner.Guard(own.objects.blobs)
 }
 
 // foreignStore returns an error if the store was last seen to belong to another catalog.
-func (s *process) foreignStore() error {
-	if s.owner == nil {
+func (own *ownership) foreignStore() error {
+	if own.owner == nil {
 		return nil
 	}
-	return s.owner.Foreign()
+	return own.owner.Foreign()
 }
 
 // verifyStore is like foreignStore, but reads the claim first unless the store is unavailable.
-func (s *process) verifyStore(ctx context.Context) error {
-	if s.owner != nil {
+func (own *ownership) verifyStore(ctx context.Context) error {
+	if own.owner != nil {
 		ctx, cancel := context.WithTimeout(ctx, quickClaimTimeout)
 		defer cancel()
-		_, _ = s.owner.Check(ctx) // an unavailable store suspends only the deletion of its objects
+		_, _ = own.owner.Check(ctx) // an unavailable store suspends only the deletion of its objects
 	}
-	return s.foreignStore()
+	return own.foreignStore()
 }
 
-// storeOwnership implements controller.Ownership.
-type storeOwnership struct{ *process }
-
-func (o storeOwnership) Verify(ctx context.Context) {
+// Verify implements controller.Ownership.
+func (own *ownership) Verify(ctx context.Context) {
 	// A copy of the data directory that is only inspected must not take the store from an idle original. A single controller
 	// that restarts in the same directory claims the store again, which outdates the copies that were made in the meantime.
-	if !o.origin.Restarted() || !o.singleController() {
-		o.claimedProgress.CompareAndSwap(0, storeProgress(o.node.View()))
+	if !own.origin.Restarted() || !own.singleController() {
+		own.claimedProgress.CompareAndSwap(0, storeProgress(own.raft.View()))
 	}
-	_ = o.verifyStore(ctx) // Foreign reports the result
+	_ = own.verifyStore(ctx) // Foreign reports the result
 }
 
-func (o storeOwnership) Foreign() error {
-	if foreign := (*storeowner.ForeignError)(nil); errors.As(o.foreignStore(), &foreign) {
+// Foreign implements controller.Ownership.
+func (own *ownership) Foreign() error {
+	if foreign := (*storeowner.ForeignError)(nil); errors.As(own.foreignStore(), &foreign) {
 		return fmt.Errorf("%w; %s", foreign, foreign.Hint())
 	}
 	return nil
 }
 
-func (o storeOwnership) Permit(ctx context.Context) error {
-	if o.owner == nil {
+// Permit implements controller.Ownership.
+func (own *ownership) Permit(ctx context.Context) error {
+	if own.owner == nil {
 		return nil
 	}
-	return o.owner.Permit(ctx)
+	return own.owner.Permit(ctx)
 }
 
 // storeProgress changes whenever the catalog starts to need other objects.
@@ -96,51 +111,51 @@ func storeProgress(view *catalog.State) (sum uint64) {
 
 // renewClaim claims the store if the catalog has made progress, so that existing copies of the catalog cannot delete what
 // they do not know. An idle cluster sends no request, unless it is waiting for a foreign claim to disappear.
-func (s *process) renewClaim(ctx context.Context, timeout time.Duration) {
-	if s.owner == nil || !s.node.Leads() {
+func (own *ownership) renewClaim(ctx context.Context, timeout time.Duration) {
+	if own.owner == nil || !own.raft.Leads() {
 		return
 	}
-	progress := storeProgress(s.node.View())
-	if s.foreignStore() != nil && s.verifyStore(ctx) != nil || progress == s.claimedProgress.Load() {
+	progress := storeProgress(own.raft.View())
+	if own.foreignStore() != nil && own.verifyStore(ctx) != nil || progress == own.claimedProgress.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	switch err := s.owner.Renew(ctx); {
+	switch err := own.owner.Renew(ctx); {
 	case err == nil:
-		s.claimedProgress.Store(progress)
-	case s.foreignStore() == nil && !errors.Is(err, context.Canceled):
-		s.log().Warn("cannot claim the object store; garbage collection is suspended until the claim succeeds", "error", err)
+		own.claimedProgress.Store(progress)
+	case own.foreignStore() == nil && !errors.Is(err, context.Canceled):
+		own.log().Warn("cannot claim the object store; garbage collection is suspended until the claim succeeds", "error", err)
 	}
 }
 
 // ClaimStore implements rpc.Store.
-func (s *process) ClaimStore(ctx context.Context, takeover bool) error {
+func (c *controllerRole) ClaimStore(ctx context.Context, takeover bool) error {
 	if !takeover {
-		if err := s.verifyStore(ctx); err != nil {
+		if err := c.ownership.verifyStore(ctx); err != nil {
 			return err
 		}
 	}
 	if takeover {
-		if err := s.origin.Adopt(); err != nil {
+		if err := c.ownership.origin.Adopt(); err != nil {
 			return err
 		}
-		s.checkOrigin(ctx, true)
+		c.ownership.checkOrigin(ctx, true)
 	}
-	if s.owner != nil {
-		if err := s.owner.Claim(ctx, takeover); err != nil {
+	if c.ownership.owner != nil {
+		if err := c.ownership.owner.Claim(ctx, takeover); err != nil {
 			return err
 		}
 	}
-	return s.topics.ClaimStreams(ctx, takeover)
+	return c.services.topics.ClaimStreams(ctx, takeover)
 }
 
 // CleanStore implements rpc.Store.
-func (s *process) CleanStore(ctx context.Context, remove bool) (*weirv1.CleanStoreResponse, error) {
-	if err := errors.Join(s.node.Barrier(ctx), s.verifyStore(ctx)); err != nil {
+func (c *controllerRole) CleanStore(ctx context.Context, remove bool) (*weirv1.CleanStoreResponse, error) {
+	if err := errors.Join(c.raft.Barrier(ctx), c.ownership.verifyStore(ctx)); err != nil {
 		return nil, err
 	}
-	found, err := s.inventory(ctx)
+	found, err := c.gc.inventory(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -153,7 +168,7 @@ func (s *process) CleanStore(ctx context.Context, remove bool) (*weirv1.CleanSto
 		if !remove {
 			continue
 		}
-		if err := s.deletePrefix(ctx, u.prefix, nil); err != nil {
+		if err := c.gc.deletePrefix(ctx, u.prefix, nil); err != nil {
 			return nil, err
 		}
 	}
@@ -161,14 +176,14 @@ func (s *process) CleanStore(ctx context.Context, remove bool) (*weirv1.CleanSto
 }
 
 // checkOwnership reports a foreign claim and objects that the catalog does not know.
-func (s *process) checkOwnership() rpc.Check {
+func (gc *garbageCollector) checkOwnership() rpc.Check {
 	return rpc.Check{Name: "store ownership", Do: func(ctx context.Context) ([]rpc.Finding, error) {
-		if !s.node.Leads() {
+		if !gc.raft.Leads() {
 			return []rpc.Finding{{Severity: rpc.OK, Text: "not checked, because this controller is not the leader"}}, nil
 		}
 		text := "the object store is inside the data directory"
-		if s.owner != nil {
-			claimed, err := s.owner.Check(ctx)
+		if gc.ownership.owner != nil {
+			claimed, err := gc.ownership.owner.Check(ctx)
 			if foreign := (*storeowner.ForeignError)(nil); errors.As(err, &foreign) {
 				return []rpc.Finding{{Severity: rpc.Error, Text: foreign.Error(), Hint: foreign.Hint()}}, nil
 			}
@@ -181,7 +196,7 @@ func (s *process) checkOwnership() rpc.Check {
 				text = "this cluster owns the object store"
 			}
 		}
-		found, err := s.inventory(ctx)
+		found, err := gc.inventory(ctx)
 		if err != nil {
 			return []rpc.Finding{{Severity: rpc.OK, Text: fmt.Sprintf("%s; its objects were not checked: %v", text, err)}}, nil
 		}

@@ -50,15 +50,15 @@ func (a *application) run(wantExit int, command string) string {
 // collectGarbage runs the collector for long enough to delete everything that it ever would.
 func (a *application) collectGarbage() {
 	now := time.Now()
-	left := leftovers{server: a.process, clock: func() time.Time { return now }}
+	left := leftovers{gc: a.controller().gc, clock: func() time.Time { return now }}
 	for range 4 {
-		left.sweep(a.ctx, a.node.View())
+		left.sweep(a.ctx, a.controller().raft.View())
 		now = now.Add(leftoverEvery)
 	}
 }
 
 func (a *application) objectsOf(uid string) (names []string) {
-	for info, err := range a.store.List(a.ctx, "") {
+	for info, err := range a.controller().objects.store.List(a.ctx, "") {
 		a.check(err)
 		if strings.Contains(info.Name, uid+"/") {
 			names = append(names, info.Name)
@@ -76,7 +76,7 @@ func startProduction(t *testing.T, o Options) (*application, string) {
 	a.await("SELECT n FROM totals", "[[2]]")
 	a.run(0, "savepoint create counts")
 	a.run(0, "pipeline stop counts")
-	p, _ := a.node.View().PipelineNamed("default", "counts")
+	p, _ := a.controller().raft.View().PipelineNamed("default", "counts")
 	return a, p.UID
 }
 
@@ -97,7 +97,7 @@ func TestASecondClusterRunsNothingUntilItTakesOver(t *testing.T) {
 		t.Error("a foreign store was cleaned")
 	}
 	drill.collectGarbage()
-	if p, _ := drill.node.View().PipelineNamed("default", "counts"); p.Job.Attempt != 0 {
+	if p, _ := drill.controller().raft.View().PipelineNamed("default", "counts"); p.Job.Attempt != 0 {
 		t.Errorf("the pipeline has run: %+v", p.Job)
 	}
 
@@ -129,7 +129,7 @@ func TestAClusterThatClaimsASharedStoreDeletesOnlyItsOwnObjects(t *testing.T) {
 	drill, own := startProduction(t, o)
 	before := drill.objectsOf(uid)
 	drill.run(0, "pipeline delete counts")
-	for sp := range drill.node.View().Savepoints() {
+	for sp := range drill.controller().raft.View().Savepoints() {
 		drill.run(0, "savepoint delete "+sp.ID)
 	}
 	drill.stop() // the record of the deletion must survive a restart
@@ -138,7 +138,7 @@ func TestAClusterThatClaimsASharedStoreDeletesOnlyItsOwnObjects(t *testing.T) {
 	if after := drill.objectsOf(uid); len(before) == 0 || !slices.Equal(before, after) {
 		t.Errorf("production had %v, and now has %v", before, after)
 	}
-	if left := slices.Concat(drill.objectsOf(own), slices.Collect(drill.node.View().Deleted())); len(left) > 0 {
+	if left := slices.Concat(drill.objectsOf(own), slices.Collect(drill.controller().raft.View().Deleted())); len(left) > 0 {
 		t.Errorf("the second cluster left %v", left)
 	}
 	if out := drill.run(0, "doctor"); !strings.Contains(out, uid) {
@@ -161,7 +161,7 @@ func TestAnOldCopyOfTheDataDirectoryIsFenced(t *testing.T) {
 	production = startWithStore(t, production.dir, o)
 	production.publish(`{"k":"c"}`)
 	production.await("SELECT n FROM totals", "[[3]]")
-	production.renewClaim(production.ctx, time.Minute)
+	production.controller().ownership.renewClaim(production.ctx, time.Minute)
 
 	old := startWithStore(t, copied, o)
 	eventually(t, "the status names the cause", func() bool { return strings.Contains(old.run(0, "pipeline status counts"), "another copy") })
@@ -180,9 +180,9 @@ func TestAnOldCopyOfTheDataDirectoryIsFenced(t *testing.T) {
 	old.run(0, "store claim --takeover")
 	production.publish(`{"k":"e"}`)
 	eventually(t, "the previous owner stops its pipeline", func() bool {
-		production.renewClaim(production.ctx, time.Minute)
-		p, _ := production.node.View().Pipeline(uid)
-		return production.foreignStore() != nil && !p.Job.RunsAny()
+		production.controller().ownership.renewClaim(production.ctx, time.Minute)
+		p, _ := production.controller().raft.View().Pipeline(uid)
+		return production.controller().ownership.foreignStore() != nil && !p.Job.RunsAny()
 	})
 }
 

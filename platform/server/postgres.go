@@ -18,46 +18,46 @@ import (
 // postgresProtocol is the ALPN protocol that PostgreSQL clients request in the TLS handshake.
 const postgresProtocol = "postgresql"
 
-// servePostgres serves PostgreSQL clients, if that is configured.
-func (s *process) servePostgres() error {
-	if s.options.Postgres == "" {
-		return nil
+// servePostgres serves PostgreSQL clients, if that is configured, and returns the address of the port.
+func (c *controllerRole) servePostgres() (string, error) {
+	if c.options.Postgres == "" {
+		return "", nil
 	}
 	o := pgwire.Options{
-		Queries: s.queries.KeepNonFinite(), Version: s.options.Version, Log: s.log().With("part", "postgres"),
-		Clients:   s.clients,
-		Define:    s.postgresDefinitions(),
-		Namespace: func(name string) bool { _, ok := s.node.View().Namespace(name); return ok },
+		Queries: c.services.queries.KeepNonFinite(), Version: c.options.Version, Log: c.log().With("part", "postgres"),
+		Clients:   c.clients,
+		Define:    c.postgresDefinitions(),
+		Namespace: func(name string) bool { _, ok := c.raft.View().Namespace(name); return ok },
 	}
-	if gate := s.gate(); gate != nil {
+	if gate := c.security.gate(); gate != nil {
 		o.Gate = gate
 	}
-	if !s.gated {
+	if !c.gated {
 		o.IsOwner = localuser.IsOwner
 	}
-	if s.tls != nil {
+	if c.tls != nil {
 		var err error
-		if o.TLS, err = s.tls.ServerConfig(postgresProtocol); err != nil {
-			return err
+		if o.TLS, err = c.tls.ServerConfig(postgresProtocol); err != nil {
+			return "", err
 		}
 	}
-	l, err := net.Listen("tcp", s.options.Postgres)
+	l, err := net.Listen("tcp", c.options.Postgres)
 	if err != nil {
-		return fmt.Errorf("cannot listen on %s: %w; specify a different address with --postgres", s.options.Postgres, err)
+		return "", fmt.Errorf("cannot listen on %s: %w; specify a different address with --postgres", c.options.Postgres, err)
 	}
-	s.postgres = pgwire.Serve(l, o)
-	s.log().Info("listening for PostgreSQL clients", "address", l.Addr().String())
-	return nil
+	c.shutdown.add(stepPostgresPort, pgwire.Serve(l, o).Close)
+	c.log().Info("listening for PostgreSQL clients", "address", l.Addr().String())
+	return l.Addr().String(), nil
 }
 
 // postgresDefinitions returns the function that runs the definitions of PostgreSQL clients on the leader.
-func (s *process) postgresDefinitions() func(context.Context, string, string, *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
-	toLeader := &http.Client{Transport: s.passing()}
+func (c *controllerRole) postgresDefinitions() func(context.Context, string, string, *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
+	toLeader := &http.Client{Transport: c.passing()}
 	return func(ctx context.Context, address, token string, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
-		if s.client != nil && !s.node.Leads() && s.awaitLeader(ctx) {
-			defer s.views.AwaitLeaderCatalog(ctx) // the next query must see the definition
-			return rpc.ForwardDefinitions(ctx, weirv1connect.NewQueryServiceClient(toLeader, s.leaderURL()), address, token, r)
+		if c.raft.follows() && c.raft.awaitLeader(ctx) {
+			defer c.services.views.AwaitLeaderCatalog(ctx) // the next query must see the definition
+			return rpc.ForwardDefinitions(ctx, weirv1connect.NewQueryServiceClient(toLeader, c.raft.leaderURL()), address, token, r)
 		}
-		return rpc.AuditedDefinitions{Service: s.definitions, Log: s.audit}.Define(ctx, address, r)
+		return rpc.AuditedDefinitions{Service: c.services.definitions, Log: c.security.audit}.Define(ctx, address, r)
 	}
 }

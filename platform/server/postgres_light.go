@@ -4,9 +4,9 @@ package server
 
 import "errors"
 
-func (s *process) servePostgres() error {
-	if s.options.Postgres == "" {
-		return nil
+func (c *controllerRole) servePostgres() (string, error) {
+	if c.options.Postgres == "" {
+		return "", nil
 	}
-	return errors.New("--postgres is not available because this binary was built with -tags light; rebuild without that tag")
+	return "", errors.New("--postgres is not available because this binary was built with -tags light; rebuild without that tag")
 }

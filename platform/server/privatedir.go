@@ -13,15 +13,15 @@ const otherUsers = 0o077
 
 // makeDirectoriesPrivate closes the data directory and the object directory to other users. It also closes Weir's
 // subdirectories, because the data directory can be shared, like /tmp, or belong to root, like a mounted volume.
-func (s *process) makeDirectoriesPrivate() {
-	_ = makePrivate(s.options.DataDir) // its subdirectories are enough
-	dirs := []string{s.blobDir()}
+func (n *node) makeDirectoriesPrivate() {
+	_ = makePrivate(n.options.DataDir) // its subdirectories are enough
+	dirs := []string{n.options.blobDir()}
 	for _, name := range []string{"cache", "nats", raftFolder} {
-		dirs = append(dirs, filepath.Join(s.options.DataDir, name))
+		dirs = append(dirs, filepath.Join(n.options.DataDir, name))
 	}
 	for _, dir := range dirs {
 		if err := makePrivate(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			s.options.Log.Warn("cannot restrict a directory to the server's user; run chmod 700 on it", "error", err)
+			n.options.Log.Warn("cannot restrict a directory to the server's user; run chmod 700 on it", "error", err)
 		}
 	}
 }

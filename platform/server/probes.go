@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 
@@ -20,7 +21,7 @@ var (
 	errNoLeader  = errors.New("the cluster has no leader")
 )
 
-func (s *process) probes(mux *rpc.Router) {
+func (p *process) probes(mux *rpc.Router) {
 	say := func(w http.ResponseWriter, err error) {
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
@@ -29,25 +30,15 @@ func (s *process) probes(mux *rpc.Router) {
 		_, _ = w.Write([]byte("ok\n")) // the caller is gone if it fails
 	}
 	mux.HandleFunc("GET "+livePath, func(w http.ResponseWriter, _ *http.Request) { say(w, nil) })
-	mux.HandleFunc("GET "+readyPath, func(w http.ResponseWriter, _ *http.Request) { say(w, s.ready()) })
+	mux.HandleFunc("GET "+readyPath, func(w http.ResponseWriter, _ *http.Request) { say(w, p.ready()) })
 }
 
 // ready returns an error unless the process is ready to do its work.
-func (s *process) ready() error {
+func (p *process) ready() error {
 	select {
-	case <-s.closing:
+	case <-p.closing:
 		return errEnding
 	default:
 	}
-	if s.session != nil && s.session.Epoch() == 0 {
-		return errNotJoined
-	}
-	if s.node != nil {
-		if id, _ := s.node.Leader(); id == "" {
-			return errNoLeader
-		}
-	} else if s.session == nil && s.client.URL() == "" {
-		return errNoLeader
-	}
-	return nil
+	return cmp.Or(p.worker.ready(), p.role.ready())
 }

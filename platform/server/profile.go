@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httputil"
@@ -24,25 +25,25 @@ const (
 )
 
 // serveProfile serves a profile of this controller, or of the process that the request names.
-func (s *process) serveProfile(w http.ResponseWriter, r *http.Request) {
+func (c *controllerRole) serveProfile(w http.ResponseWriter, r *http.Request) {
 	id := r.URL.Query().Get("process")
 	if id == "" {
-		s.writeProfile(w, r)
+		writeProfile(w, r, c.worker.profileFunctions)
 		return
 	}
-	target, err := url.Parse(s.processURL(id))
+	target, err := url.Parse(c.raft.processURL(id))
 	if err != nil || target.Host == "" {
 		http.Error(w, fmt.Sprintf("controller or worker %q not found", id), http.StatusNotFound)
 		return
 	}
-	client := s.toWorkers()
+	client := c.toWorkers()
 	defer client.CloseIdleConnections()
 	proxy := httputil.ReverseProxy{
 		Transport: client.Transport,
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.Out.URL.Path, p.Out.URL.RawPath = peerProfilePath+url.PathEscape(r.PathValue("name")), ""
 			p.SetURL(target)
-			p.Out.Header = http.Header{"Authorization": {s.exchangeKey()}}
+			p.Out.Header = http.Header{"Authorization": {c.raft.exchangeKey()}}
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			http.Error(w, fmt.Sprintf("cannot reach %s: %v", id, err), http.StatusBadGateway)
@@ -52,8 +53,8 @@ func (s *process) serveProfile(w http.ResponseWriter, r *http.Request) {
 }
 
 // processURL returns the address of a worker or controller, or "" if the ID is unknown.
-func (s *process) processURL(id string) string {
-	view := s.node.View()
+func (rn *raftNode) processURL(id string) string {
+	view := rn.View()
 	if worker, ok := view.WorkerNamed(id); ok {
 		return worker.Address
 	}
@@ -63,16 +64,22 @@ func (s *process) processURL(id string) string {
 	return ""
 }
 
-func (s *process) servePeerProfile(w http.ResponseWriter, r *http.Request) {
-	if s.exchangeKey() == "" {
-		http.Error(w, "this process has not joined a cluster", http.StatusServiceUnavailable)
-	} else if s.ofCluster(w, r) {
-		s.writeProfile(w, r)
+// functionProfiler returns the CPU profile of the users' functions in this process.
+type functionProfiler func(context.Context, time.Duration) (*profile.Profile, error)
+
+func peerProfileHandler(access clusterAccess, functions functionProfiler) http.HandlerFunc {
+	serve := requireClusterKey(access, func(w http.ResponseWriter, r *http.Request) { writeProfile(w, r, functions) })
+	return func(w http.ResponseWriter, r *http.Request) {
+		if access.exchangeKey() == "" {
+			http.Error(w, "this process has not joined a cluster", http.StatusServiceUnavailable)
+			return
+		}
+		serve(w, r)
 	}
 }
 
 // writeProfile serves the handlers of net/http/pprof, except for the command line, which can contain credentials.
-func (s *process) writeProfile(w http.ResponseWriter, r *http.Request) {
+func writeProfile(w http.ResponseWriter, r *http.Request, functions functionProfiler) {
 	seconds := defaultProfileSeconds
 	if text := r.FormValue("seconds"); text != "" {
 		var err error
@@ -87,7 +94,7 @@ func (s *process) writeProfile(w http.ResponseWriter, r *http.Request) {
 	case "profile":
 		pprof.Profile(w, r)
 	case "functions":
-		s.writeFunctionProfile(w, r, time.Duration(seconds)*time.Second)
+		writeFunctionProfile(w, r, functions, time.Duration(seconds)*time.Second)
 	case "trace":
 		pprof.Trace(w, r)
 	default:
@@ -95,18 +102,14 @@ func (s *process) writeProfile(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// writeFunctionProfile serves the CPU profile of the users' functions in this process.
-func (s *process) writeFunctionProfile(w http.ResponseWriter, r *http.Request, d time.Duration) {
-	functions := &profile.Profile{}
-	if s.agent != nil {
-		var err error
-		if functions, err = s.agent.Worker().Profile(r.Context(), d); err != nil {
-			http.Error(w, "cannot profile the functions: "+err.Error(), http.StatusConflict)
-			return
-		}
+func writeFunctionProfile(w http.ResponseWriter, r *http.Request, functions functionProfiler, d time.Duration) {
+	measured, err := functions(r.Context(), d)
+	if err != nil {
+		http.Error(w, "cannot profile the functions: "+err.Error(), http.StatusConflict)
+		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	_ = functions.WritePprof(w) // fails only if the client has disconnected
+	_ = measured.WritePprof(w) // fails only if the client has disconnected
 }
 
 // writeProfileIndex replaces pprof.Index, whose links would lose the process.

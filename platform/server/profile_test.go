@@ -66,7 +66,7 @@ func TestOnlyAdminsProfileControllersAndWorkers(t *testing.T) {
 
 func TestProfileLinksKeepTheProcess(t *testing.T) {
 	index := httptest.NewRecorder()
-	new(process).writeProfile(index, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?process=w'<1", nil))
+	writeProfile(index, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/?process=w'<1", nil), noWorker{}.profileFunctions)
 	if page := index.Body.Bytes(); !bytes.Contains(page, []byte("'heap?debug=1&amp;process=w%27%3C1'")) || bytes.Contains(page, []byte("cmdline")) {
 		t.Errorf("got %s", page)
 	}

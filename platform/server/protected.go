@@ -17,26 +17,26 @@ import (
 
 // authenticated reports whether this process belongs to a cluster that requires tokens. A worker's own port may be
 // open on loopback even then.
-func (s *process) authenticated() bool { return s.gated || s.options.Token != "" }
+func (n *node) authenticated() bool { return n.gated || n.options.Token != "" }
 
 // protected returns the resources that no pipeline or query may access, or nil without authentication.
-func (s *process) protected() *allowlist.Protected {
-	if !s.authenticated() {
+func (e *executor) protected() *allowlist.Protected {
+	if !e.authenticated() {
 		return nil
 	}
-	o, identity := &s.options, kerberos.ProcessIdentity(os.Getenv)
+	o, identity := &e.options, kerberos.ProcessIdentity(os.Getenv)
 	paths := []string{
-		o.DataDir, s.blobDir(), o.SecretsKeyFile, o.FirstTokens, o.SignIn.SecretFile,
+		o.DataDir, o.blobDir(), o.SecretsKeyFile, o.FirstTokens, o.SignIn.SecretFile,
 		o.TLS.Cert, o.TLS.Key, o.NATSLogin.File, o.NATSLogin.Cert, o.NATSLogin.Key,
 		identity.KeytabFile, identity.CacheFile, kerberos.ConfigFile(os.Getenv),
 		localuser.Dir(),
 		"/proc", // exposes the environment and memory of this process
 	}
 	paths = append(paths, cloudCredentialFiles()...)
-	if dir, ok := strings.CutPrefix(s.about.BlobURL, folderScheme); ok {
+	if dir, ok := strings.CutPrefix(e.objects.url, folderScheme); ok {
 		paths = append(paths, dir)
 	}
-	return &allowlist.Protected{Paths: paths, Addresses: s.internalAddresses}
+	return &allowlist.Protected{Paths: paths, Addresses: e.internalAddresses}
 }
 
 // cloudCredentialFiles returns the paths from which the AWS, Google Cloud and Azure libraries read credentials.
@@ -54,24 +54,19 @@ func cloudCredentialFiles() (paths []string) {
 }
 
 // internalAddresses returns the addresses of the cluster's NATS servers and Raft ports.
-func (s *process) internalAddresses() []string {
-	addresses := append([]string{s.options.RaftListen}, s.options.NATSPeers...)
-	if urls := s.NATSURL(); urls != "" {
+func (e *executor) internalAddresses() []string {
+	addresses := append([]string{e.options.RaftListen}, e.options.NATSPeers...)
+	if urls := e.nats.url(); urls != "" {
 		servers := strings.Split(urls, ",")
-		if s.nats == nil {
-			servers = append(servers, s.conn.DiscoveredServers()...)
-			addresses = append(addresses, s.conn.ConnectedAddr())
+		if !e.nats.embedded {
+			servers = append(servers, e.nats.conn.DiscoveredServers()...)
+			addresses = append(addresses, e.nats.conn.ConnectedAddr())
 		}
 		for _, server := range servers {
 			addresses = append(addresses, natsAddress(server))
 		}
 	}
-	if s.node != nil {
-		for n := range s.node.View().Nodes() {
-			addresses = append(addresses, n.RaftAddress)
-		}
-	}
-	return addresses
+	return append(addresses, e.cluster.raftAddresses()...)
 }
 
 // natsAddress returns the host:port of a NATS server URL, whose scheme and port are optional.

@@ -7,23 +7,29 @@ import (
 )
 
 // pushMetrics pushes metrics to the collectors that do not scrape them.
-func (s *process) pushMetrics() (err error) {
-	o := &s.options
+func (n *node) pushMetrics(snapshot func() metrics.Snapshot) error {
+	o := &n.options
 	if len(o.MetricsTo) == 0 {
 		return nil
 	}
-	s.unpush, err = push.Start(o.MetricsTo, push.Options{
-		Gatherer: metrics.NewRegistry(s.snapshot), Every: o.MetricsEvery, Headers: o.MetricsHeaders,
-		Instance: s.listener.Addr().String(), Version: o.Version, Log: s.log(), Clock: o.Clock,
+	stop, err := push.Start(o.MetricsTo, push.Options{
+		Gatherer: metrics.NewRegistry(snapshot), Every: o.MetricsEvery, Headers: o.MetricsHeaders,
+		Instance: n.listener.Addr().String(), Version: o.Version, Log: n.log(), Clock: o.Clock,
 	})
+	if err == nil {
+		n.shutdown.do(stepMetricsPush, stop)
+	}
 	return err
 }
 
 // traceRecords starts tracing records, if that is configured.
-func (s *process) traceRecords() (err error) {
-	o := &s.options
-	s.tracer, err = trace.Start(trace.Options{
-		To: o.TracesTo, Share: o.TracesShare, Headers: o.MetricsHeaders, Instance: s.listener.Addr().String(), Version: o.Version, Log: s.log(), Clock: o.Clock,
+func (n *node) traceRecords() (err error) {
+	o := &n.options
+	n.tracer, err = trace.Start(trace.Options{
+		To: o.TracesTo, Share: o.TracesShare, Headers: o.MetricsHeaders, Instance: n.listener.Addr().String(), Version: o.Version, Log: n.log(), Clock: o.Clock,
 	})
+	if err == nil {
+		n.shutdown.do(stepTracer, n.tracer.Close)
+	}
 	return err
 }

@@ -53,25 +53,25 @@ func (o *Options) checkRaftAuth() error {
 }
 
 // protectRaft sets the options that restrict the Raft port to other controllers.
-func (s *process) protectRaft(o *raftmeta.Options) error {
+func (rn *raftNode) protectRaft(o *raftmeta.Options) error {
 	var key []byte
 	var err error
-	switch s.options.raftAuth() {
+	switch rn.options.raftAuth() {
 	case raftOpen:
 		return nil
 	case raftOwner:
 		o.Admit = localuser.IsOwner
 		return nil
 	case raftCertificates:
-		files := s.tls
-		if s.options.TLS.CA == "" {
-			files = s.trust
+		files := rn.tls
+		if rn.options.TLS.CA == "" {
+			files = rn.trust
 		}
 		config, err := files.ServerConfig(raftProtocol)
 		o.TLS = &raftmeta.TLS{Server: config, Dial: files.Dialer(new(net.Dialer), raftProtocol)}
 		return err
 	case raftSecretsKey:
-		key, err = os.ReadFile(s.options.SecretsKeyFile)
+		key, err = os.ReadFile(rn.options.SecretsKeyFile)
 	case raftUserKey:
 		key, err = localuser.SharedKey()
 	}

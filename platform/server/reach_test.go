@@ -22,7 +22,7 @@ func TestCallsForwardedToAnUnresponsiveControllerDoNotHang(t *testing.T) {
 		speaks.SetUnencryptedHTTP2(true)
 		leader := &http.Server{Protocols: &speaks, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.Proto) })}
 		go func() { _ = leader.Serve(network) }()
-		transport := (&process{trust: trust}).passing().Next.(*http.Transport)
+		transport := (&node{trust: trust}).passing().Next.(*http.Transport)
 		transport.DialContext = network.Dial
 		client := http.Client{Transport: transport}
 		call := func() error {

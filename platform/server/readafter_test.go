@@ -39,7 +39,7 @@ func TestAReadAfterAWriteIsNeverStale(t *testing.T) {
 	conn, err := pgx.Connect(a.ctx, "postgres://ann@"+a.PostgresAddress()+"/?sslmode=disable")
 	a.check(err)
 	defer conn.Close(a.ctx)
-	_, err = a.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "relayed", Partitions: 3})
+	_, err = a.controller().services.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "relayed", Partitions: 3})
 	a.check(err)
 	relayed := strings.ReplaceAll(awaitedEvents, "events", "relayed")
 	a.applyOnDemand("base", awaitedEvents+relayed+stackBase+"INSERT INTO relayed SELECT * FROM events WHERE k <> 'other';", false)
@@ -104,11 +104,11 @@ func TestAMaterializedTableSleepsUntilItsDeadlineOrARead(t *testing.T) {
 	a.expectResponse("POST /v1/sql?after=now", "SELECT * FROM daily", "[[3]]")
 	a.awaitJob("daily", catalog.JobDormant)
 	shorten := &weirv1.UpdateTopicRequest{Name: "events", MaxAgeMs: new(uint64(3_600_000))}
-	if _, err := a.topics.Update(a.ctx, shorten); !errors.Is(err, catalog.ErrInUse) {
+	if _, err := a.controller().services.topics.Update(a.ctx, shorten); !errors.Is(err, catalog.ErrInUse) {
 		t.Errorf("a retention below the freshness returned %v", err)
 	}
 	a.expectResponse("POST /v1/sql", "DROP MATERIALIZED TABLE daily", "200 ")
-	_, err := a.topics.Update(a.ctx, shorten)
+	_, err := a.controller().services.topics.Update(a.ctx, shorten)
 	a.check(err)
 	for interval, ms := range map[string]int64{"'1' DAY": 1_800_000, "'1' MINUTE": 60_000} {
 		a.expectResponse("POST /v1/sql", "CREATE OR REPLACE MATERIALIZED TABLE daily FRESHNESS = INTERVAL "+interval+" AS SELECT SUM(id) AS total FROM events", "200 ")

@@ -53,23 +53,23 @@ func RepairStreams(dataDir string, dryRun bool) ([]embednats.Repaired, error) {
 }
 
 // mayReplaceCatalog reports whether err is damage to a catalog of which the other two servers have copies.
-func (s *process) mayReplaceCatalog(err error) bool {
+func (c *controllerRole) mayReplaceCatalog(err error) bool {
 	errno, ofSystem := errors.AsType[syscall.Errno](err)
-	return s.options.clustersNATS() && errors.Is(err, raftmeta.ErrDamaged) && (!ofSystem || errno == syscall.EIO || errno == syscall.ENOENT)
+	return c.options.clustersNATS() && errors.Is(err, raftmeta.ErrDamaged) && (!ofSystem || errno == syscall.EIO || errno == syscall.ENOENT)
 }
 
 // retireCatalog moves a damaged catalog away as soon as the server can start without one, like a server with a new disk.
-func (s *process) retireCatalog(ctx context.Context, cause error) error {
-	s.log().Error("the catalog is damaged, and will be copied from the other servers", "error", cause)
-	if err := s.nats.AwaitAdmission(ctx); err != nil {
+func (c *controllerRole) retireCatalog(ctx context.Context, cause error) error {
+	c.log().Error("the catalog is damaged, and will be copied from the other servers", "error", cause)
+	if err := c.broker.embedded.AwaitAdmission(ctx); err != nil {
 		return errors.Join(cause, err)
 	}
-	retired, err := os.MkdirTemp(s.options.DataDir, "retired-")
+	retired, err := os.MkdirTemp(c.options.DataDir, "retired-")
 	if err == nil {
-		err = os.Rename(filepath.Join(s.options.DataDir, raftFolder), filepath.Join(retired, raftFolder))
+		err = os.Rename(filepath.Join(c.options.DataDir, raftFolder), filepath.Join(retired, raftFolder))
 	}
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	return errors.Join(durable.SyncDir(retired), durable.SyncDir(s.options.DataDir))
+	return errors.Join(durable.SyncDir(retired), durable.SyncDir(c.options.DataDir))
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	connectors "github.com/weirstream/weir/platform/connectors/all"
@@ -28,6 +29,18 @@ const (
 	// releaseRetry is the delay after a failed attempt to release removed sources.
 	releaseRetry = 10 * time.Minute
 )
+
+// sourceResources measures and releases what sources hold in external systems, such as replication slots.
+type sourceResources struct {
+	*node
+	raft      *raftNode
+	ownership *ownership
+	exec      *executor
+	services  *services
+
+	wal      atomic.Pointer[map[string]int64]        // retained bytes by pipeline UID
+	slotless atomic.Pointer[map[catalog.Digest]bool] // the job graphs without replication slots
+}
 
 // holdingSources returns the sources that hold a resource in an external system, such as a replication slot,
 // by the name of its owner: their operator ID or their shared log.
@@ -63,17 +76,17 @@ func removedSources(current *jobgraph.Graph, past []*jobgraph.Graph) map[string]
 }
 
 // release frees the external resources of a deleted pipeline's sources, and returns warnings about the ones that remain.
-func (s *process) release(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, past []*jobgraph.Graph) []string {
-	return append(s.releaseSources(ctx, p, holdingSources(g)), s.releaseSources(ctx, p, removedSources(g, past))...)
+func (sr *sourceResources) release(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, past []*jobgraph.Graph) []string {
+	return append(sr.releaseSources(ctx, p, holdingSources(g)), sr.releaseSources(ctx, p, removedSources(g, past))...)
 }
 
 // releaseSavepoint frees the resources that a deleted pipeline kept for a savepoint, once that is deleted too.
-func (s *process) releaseSavepoint(ctx context.Context, sp *catalog.Savepoint) {
-	if _, exists := s.node.View().Pipeline(sp.UID); exists || sp.Cluster != "" {
+func (sr *sourceResources) releaseSavepoint(ctx context.Context, sp *catalog.Savepoint) {
+	if _, exists := sr.raft.View().Pipeline(sp.UID); exists || sp.Cluster != "" {
 		return
 	}
-	if g, err := s.pipelines.StoredGraph(ctx, sp.Graph); err == nil {
-		s.releaseSources(ctx, &catalog.Pipeline{UID: sp.UID, Namespace: sp.Namespace, Name: sp.Pipeline}, holdingSources(g))
+	if g, err := sr.services.pipelines.StoredGraph(ctx, sp.Graph); err == nil {
+		sr.releaseSources(ctx, &catalog.Pipeline{UID: sp.UID, Namespace: sp.Namespace, Name: sp.Pipeline}, holdingSources(g))
 	}
 }
 
@@ -84,24 +97,24 @@ type releaseMark struct {
 }
 
 // releaseRemoved frees the resources of sources that a new revision has removed from their pipeline.
-func (s *process) releaseRemoved(ctx context.Context, view *catalog.State, marks map[string]releaseMark) {
+func (sr *sourceResources) releaseRemoved(ctx context.Context, view *catalog.State, marks map[string]releaseMark) {
 	maps.DeleteFunc(marks, func(uid string, _ releaseMark) bool {
 		_, exists := view.Pipeline(uid)
 		return !exists
 	})
-	now := s.options.Clock()
+	now := sr.options.Clock()
 	for p := range view.Pipelines("") {
 		last, mark := marks[p.UID], releaseMark{revision: p.Current.Number}
 		handled := last.revision == mark.revision && (last.retry.IsZero() || now.Before(last.retry))
 		if p.Current.Number == 1 || handled || !revisionSettled(p, now) {
 			continue
 		}
-		if past := s.pipelines.PastGraphs(ctx, p); len(holdingSources(past...)) > 0 {
-			g, err := s.pipelines.Graph(ctx, p)
-			if latest, ok := s.node.View().Pipeline(p.UID); !ok || latest.Current.Number != p.Current.Number {
+		if past := sr.services.pipelines.PastGraphs(ctx, p); len(holdingSources(past...)) > 0 {
+			g, err := sr.services.pipelines.Graph(ctx, p)
+			if latest, ok := sr.raft.View().Pipeline(p.UID); !ok || latest.Current.Number != p.Current.Number {
 				continue
 			}
-			if err != nil || len(s.releaseSources(ctx, p, removedSources(g, past))) > 0 {
+			if err != nil || len(sr.releaseSources(ctx, p, removedSources(g, past))) > 0 {
 				mark.retry = now.Add(releaseRetry)
 			}
 		}
@@ -119,17 +132,17 @@ func revisionSettled(p *catalog.Pipeline, now time.Time) bool {
 }
 
 // releaseSources frees the resources of the given sources. It logs and returns a warning for each source whose resources remain.
-func (s *process) releaseSources(ctx context.Context, p *catalog.Pipeline, sources map[string]source.Config) (warnings []string) {
+func (sr *sourceResources) releaseSources(ctx context.Context, p *catalog.Pipeline, sources map[string]source.Config) (warnings []string) {
 	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Caller{Namespace: p.Namespace}), releaseFor)
 	defer cancel()
 	for id, c := range sources {
-		err := s.mayRelease(ctx, p)
+		err := sr.mayRelease(ctx, p)
 		if err == nil {
-			err = connectors.Forget(ctx, s.environment(), c.Connector, c.Options, connector.Owner(p.UID, id))
+			err = connectors.Forget(ctx, sr.exec.environment(), c.Connector, c.Options, connector.Owner(p.UID, id))
 		}
 		if err != nil {
-			warnings = append(warnings, s.hidden.Text(fmt.Sprintf("the external resources of %s source %s were not released: %v; a replication slot retains WAL until you drop it", c.Connector, id, err)))
-			s.log().Warn("cannot release the external resources of a removed source, such as its replication slot; remove them manually", "pipeline", catalog.Key(p.Namespace, p.Name), "source", id, "connector", c.Connector, "why", err)
+			warnings = append(warnings, sr.hidden.Text(fmt.Sprintf("the external resources of %s source %s were not released: %v; a replication slot retains WAL until you drop it", c.Connector, id, err)))
+			sr.log().Warn("cannot release the external resources of a removed source, such as its replication slot; remove them manually", "pipeline", catalog.Key(p.Namespace, p.Name), "source", id, "connector", c.Connector, "why", err)
 		}
 	}
 	return warnings
@@ -145,12 +158,12 @@ func keptForSavepoints(view *catalog.State, p *catalog.Pipeline) bool {
 	return !exists && view.HasSavepoints(p.UID)
 }
 
-func (s *process) mayRelease(ctx context.Context, p *catalog.Pipeline) error {
-	if keptForSavepoints(s.node.View(), p) {
+func (sr *sourceResources) mayRelease(ctx context.Context, p *catalog.Pipeline) error {
+	if keptForSavepoints(sr.raft.View(), p) {
 		return errors.New("a savepoint of the pipeline still requires these resources")
 	}
-	if err := s.verifyOwner(ctx); err != nil { // a copy of the catalog names the same resources as the original
+	if err := sr.ownership.verifyOwner(ctx); err != nil { // a copy of the catalog names the same resources as the original
 		return err
 	}
-	return s.checkInherited(p)
+	return sr.ownership.checkInherited(p)
 }

@@ -14,19 +14,19 @@ import (
 const replicaCheckInterval = 20 * time.Second
 
 // restoreReplicas adds replicas to the streams that were created while a NATS server was down, until ctx is canceled.
-func (s *process) restoreReplicas(ctx context.Context) {
+func (c *controllerRole) restoreReplicas(ctx context.Context) {
 	for backoff.Sleep(ctx, replicaCheckInterval) {
-		if !s.node.Leads() || !jetstream.Clustered(s.conn) {
+		if !c.raft.Leads() || !jetstream.Clustered(c.nats.conn) {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, replicaCheckInterval)
-		changed, err := s.topics.RestoreReplicas(limited, history.Stream, usage.Stream, originStream)
+		changed, err := c.services.topics.RestoreReplicas(limited, history.Stream, usage.Stream, originStream)
 		cancel()
 		if len(changed) > 0 {
-			s.log().Info("added replicas to streams that were created while a NATS server was unavailable", "streams", changed)
+			c.log().Info("added replicas to streams that were created while a NATS server was unavailable", "streams", changed)
 		}
 		if err != nil && ctx.Err() == nil {
-			s.log().Warn("cannot check the replicas of streams; retrying", "error", err)
+			c.log().Warn("cannot check the replicas of streams; retrying", "error", err)
 		}
 	}
 }

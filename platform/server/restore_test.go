@@ -161,17 +161,17 @@ INSERT INTO copies SELECT n FROM numbers;`
 
 	// The restored pipeline remains stopped, so it has no checkpoint.
 	check(pipelines.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Name: "sums"})))
-	p, _ := s.node.View().PipelineNamed("default", "sums")
+	p, _ := s.controller().raft.View().PipelineNamed("default", "sums")
 	from := catalog.StartFrom{Savepoint: saved.Msg.GetSavepoint().GetId(), AllowDuplicates: true}
 	for {
-		if _, err := s.node.Propose(ctx, &catalog.SetDesired{UID: p.UID, Desired: catalog.DesiredStopped, From: from}); err == nil {
+		if _, err := s.controller().raft.Propose(ctx, &catalog.SetDesired{UID: p.UID, Desired: catalog.DesiredStopped, From: from}); err == nil {
 			break
 		}
 		check(nil, ctx.Err())
 		time.Sleep(20 * time.Millisecond)
 	}
 	until(ctx, t, s.URL(), "SELECT s FROM total", []string{"[3]"})
-	check(nil, s.views.Read(ctx, "default", "total", func(v *views.Version) error {
+	check(nil, s.controller().services.views.Read(ctx, "default", "total", func(v *views.Version) error {
 		if v.Empty {
 			return errors.New("lookups and subscriptions see an empty view")
 		}

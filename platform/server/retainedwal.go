@@ -30,12 +30,12 @@ type retainedWAL struct {
 }
 
 // measureWAL returns the retained WAL of the pipelines that have replication slots, and stores it for the metrics.
-func (s *process) measureWAL(ctx context.Context) (all []*retainedWAL) {
+func (sr *sourceResources) measureWAL(ctx context.Context) (all []*retainedWAL) {
 	var queries sync.WaitGroup
 	slots := make(chan struct{}, maxWALQueries)
-	known, slotless := s.slotless.Load(), map[catalog.Digest]bool{}
-	defer s.slotless.Store(&slotless)
-	for p := range s.node.View().Pipelines("") {
+	known, slotless := sr.slotless.Load(), map[catalog.Digest]bool{}
+	defer sr.slotless.Store(&slotless)
+	for p := range sr.raft.View().Pipelines("") {
 		if known != nil && (*known)[p.Current.Graph] {
 			slotless[p.Current.Graph] = true
 			continue
@@ -43,7 +43,7 @@ func (s *process) measureWAL(ctx context.Context) (all []*retainedWAL) {
 		if p.Job.State == catalog.JobDormant { // a pipeline with a CDC source does not sleep
 			continue
 		}
-		g, err := s.pipelines.Graph(ctx, p)
+		g, err := sr.services.pipelines.Graph(ctx, p)
 		if err != nil {
 			continue // the check of pipelines reports it
 		}
@@ -60,7 +60,7 @@ func (s *process) measureWAL(ctx context.Context) (all []*retainedWAL) {
 			ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Caller{Namespace: p.Namespace}), walTimeout)
 			defer cancel()
 			for id, c := range sources {
-				bytes, err := connectors.RetainedWAL(ctx, s.environment(), c.Connector, c.Options, connector.Owner(p.UID, id))
+				bytes, err := connectors.RetainedWAL(ctx, sr.exec.environment(), c.Connector, c.Options, connector.Owner(p.UID, id))
 				w.bytes, w.err = max(w.bytes, bytes), errors.Join(w.err, err)
 			}
 		})
@@ -72,22 +72,22 @@ func (s *process) measureWAL(ctx context.Context) (all []*retainedWAL) {
 			byUID[w.pipeline.UID] = w.bytes
 		}
 	}
-	s.wal.Store(&byUID)
+	sr.wal.Store(&byUID)
 	return all
 }
 
 // watchWAL keeps the metric current while this node leads.
-func (s *process) watchWAL(ctx context.Context) {
+func (sr *sourceResources) watchWAL(ctx context.Context) {
 	for backoff.Sleep(ctx, walInterval) {
-		if s.node.Leads() {
-			s.measureWAL(ctx)
+		if sr.raft.Leads() {
+			sr.measureWAL(ctx)
 		}
 	}
 }
 
 // walOf returns the last measurement for a pipeline, or nil.
-func (s *process) walOf(uid string) *int64 {
-	if byUID := s.wal.Load(); byUID != nil {
+func (sr *sourceResources) walOf(uid string) *int64 {
+	if byUID := sr.wal.Load(); byUID != nil {
 		if bytes, ok := (*byUID)[uid]; ok {
 			return &bytes
 		}
@@ -96,9 +96,9 @@ func (s *process) walOf(uid string) *int64 {
 }
 
 // checkWAL reports replication slots that can fill a database's disk.
-func (s *process) checkWAL() rpc.Check {
+func (sr *sourceResources) checkWAL() rpc.Check {
 	return rpc.Check{Name: "replication slots", Do: func(ctx context.Context) (found []rpc.Finding, _ error) {
-		all, most := s.measureWAL(ctx), int64(0)
+		all, most := sr.measureWAL(ctx), int64(0)
 		for _, w := range all {
 			name := catalog.Key(w.pipeline.Namespace, w.pipeline.Name)
 			switch most = max(most, w.bytes); {

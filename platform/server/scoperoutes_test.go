@@ -88,7 +88,7 @@ func TestEveryRouteEnforcesScopes(t *testing.T) {
 			t.Errorf("the PostgreSQL port with a %s token: %v", kind, err)
 		}
 	}
-	for _, pattern := range slices.Concat(s.portRoutes.Patterns, s.apiRoutes.Patterns) {
+	for _, pattern := range s.routePatterns() {
 		switch kinds := listed[pattern]; kinds {
 		case "":
 			t.Errorf("add the route %q to routeScopes", pattern)

@@ -33,12 +33,12 @@ type scrapers struct {
 }
 
 // toScrapers restricts the metrics to the owner, and to the callers that a controller admits.
-func (s *process) toScrapers(next http.Handler) http.Handler {
-	if s.options.Auth == auth.ModeOff {
+func (c *controllerClient) toScrapers(next http.Handler) http.Handler {
+	if c.options.Auth == auth.ModeOff {
 		return next
 	}
 	a := &scrapers{
-		client: &http.Client{Transport: s.transport(), Timeout: askLimit}, url: s.client.URL, clock: s.options.Clock,
+		client: &http.Client{Transport: c.transport(), Timeout: askLimit}, url: c.URL, clock: c.options.Clock,
 		admitted: map[[sha256.Size]byte]time.Time{},
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

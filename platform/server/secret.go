@@ -9,23 +9,14 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/engine/worker"
-	"github.com/weirstream/weir/platform/protocol/rpc"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // findSecret gives a value to a connector that opens. From then on the value is
 // taken out of whatever this process says.
-func (s *process) findSecret(ctx context.Context, namespace, name string) (string, error) {
-	var value []byte
-	var err error
-	if s.node != nil {
-		value, err = rpc.OpenSecret(s.node.View(), s.ring, namespace, name)
-	} else {
-		ctx, cancel := context.WithTimeout(ctx, topicLimit)
-		defer cancel()
-		value, err = s.client.OpenSecret(ctx, namespace, name)
-	}
+func (e *executor) findSecret(ctx context.Context, namespace, name string) (string, error) {
+	value, err := e.cluster.openSecret(ctx, namespace, name)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
 		return "", fmt.Errorf("secret %s not found in namespace %s (create it with weir secret set %s): %w", name, namespace, name, connector.ErrPermanent)
@@ -36,7 +27,7 @@ func (s *process) findSecret(ctx context.Context, namespace, name string) (strin
 	case err != nil:
 		return "", fmt.Errorf("cannot read secret %s: %w", name, err)
 	}
-	s.hidden.Hide(string(value))
+	e.hidden.Hide(string(value))
 	return string(value), nil
 }
 
@@ -44,11 +35,11 @@ const workerTokenHint = "create a token with weir token create --role worker, an
 
 // warnIfSecretsAreDenied warns a worker that joins with an admin token, which deliberately cannot read secrets. The
 // controller authorizes a request before it looks up the name, so the check does not read a secret.
-func (s *process) warnIfSecretsAreDenied(ctx context.Context) {
+func (c *controllerClient) warnIfSecretsAreDenied(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, topicLimit)
 	defer cancel()
-	if _, err := s.client.OpenSecret(ctx, "", ""); connect.CodeOf(err) == connect.CodePermissionDenied {
-		s.log().Warn("this worker's token cannot read secrets, so pipelines that use secrets will fail on this worker; " + workerTokenHint)
+	if _, err := c.OpenSecret(ctx, "", ""); connect.CodeOf(err) == connect.CodePermissionDenied {
+		c.log().Warn("this worker's token cannot read secrets, so pipelines that use secrets will fail on this worker; " + workerTokenHint)
 	}
 }
 

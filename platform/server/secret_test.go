@@ -28,7 +28,7 @@ func TestAWorkerWithAnAdminTokenWarnsAboutSecrets(t *testing.T) {
 		if logged, err := os.ReadFile(log.Name()); err != nil || strings.Contains(string(logged), workerTokenHint) != (role == "admin") {
 			t.Errorf("%s token: got error %v and the log:\n%s", role, err, logged)
 		}
-		if _, err := w.findSecret(t.Context(), "default", "missing"); err == nil || strings.Contains(err.Error(), workerTokenHint) != (role == "admin") {
+		if _, err := w.worker.(*workerRole).exec.findSecret(t.Context(), "default", "missing"); err == nil || strings.Contains(err.Error(), workerTokenHint) != (role == "admin") {
 			t.Errorf("%s token: got error %v", role, err)
 		}
 	}

@@ -20,53 +20,49 @@ const answersPath = auth.InternalPath + "answers"
 // shadowPath is where a worker executes the replays of a shadow run for the leader.
 const shadowPath = auth.InternalPath + "shadow"
 
-func (s *process) newShadowService() *shadow.Service {
+func (c *controllerRole) newShadowService() *shadow.Service {
 	return shadow.New(shadow.Options{
-		Pipelines: s.pipelines.Deploy, Savepoints: s.savepoints, TakeAnswers: s.takeAnswers, Dispatch: s.dispatchShadow,
-		Memory: s.memory, MemoryLimit: s.options.QueryBytes, Redact: s.hidden.Text, Log: s.log(), Wait: s.options.shadowWait,
+		Pipelines: c.services.pipelines.Deploy, Savepoints: c.services.savepoints, TakeAnswers: c.takeAnswers, Dispatch: c.dispatchShadow,
+		Memory: c.memory, MemoryLimit: c.options.QueryBytes, Redact: c.hidden.Text, Log: c.log(), Wait: c.options.shadowWait,
 	})
 }
 
-func (s *process) executeShadow(ctx context.Context, job *shadow.Job, _ func()) (*shadow.Result, error) {
-	ctx, cancel := s.untilClosing(ctx)
+func (e *executor) executeShadow(ctx context.Context, job *shadow.Job, _ func()) (*shadow.Result, error) {
+	ctx, cancel := e.untilClosing(ctx)
 	defer cancel(nil)
-	s.log().Debug("replaying a shadow run", "run", job.ID)
+	e.log().Debug("replaying a shadow run", "run", job.ID)
 	w := &shadow.Worker{
-		Blobs: s.blobs, Modules: s.modules, Quotas: &s.quotas, OpenSource: s.openSource, NewState: s.newState,
-		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(), Secret: s.findSecret, Redact: s.hidden.Text,
+		Blobs: e.objects.blobs, Modules: e.modules, Quotas: &e.quotas, OpenSource: e.openSource, NewState: e.newState,
+		Memory: e.memory, MemoryLimit: e.options.QueryBytes, SpillDir: e.spillDir(), Secret: e.findSecret, Redact: e.hidden.Text,
 	}
 	return w.Execute(ctx, job), nil
 }
 
-func (s *process) serveShadow(w http.ResponseWriter, r *http.Request) {
-	if s.ofCluster(w, r) {
-		workerjob.Serve(w, r, s.executeShadow)
-	}
+func (wk *workerRole) serveShadow(w http.ResponseWriter, r *http.Request) {
+	workerjob.Serve(w, r, wk.exec.executeShadow)
 }
 
 // dispatchShadow executes a job on a dedicated worker, or in this process if none accepts it.
-func (s *process) dispatchShadow(ctx context.Context, job *shadow.Job) (result *shadow.Result, err error) {
-	err = s.onAnyWorker(ctx, func(ctx context.Context, client *http.Client, address string) (err error) {
-		result, err = workerjob.Post[*shadow.Result](ctx, client, address+shadowPath, s.exchangeKey(), job, func() {})
+func (c *controllerRole) dispatchShadow(ctx context.Context, job *shadow.Job) (result *shadow.Result, err error) {
+	err = c.peers.onAnyWorker(ctx, func(ctx context.Context, client *http.Client, address string) (err error) {
+		result, err = workerjob.Post[*shadow.Result](ctx, client, address+shadowPath, c.raft.exchangeKey(), job, func() {})
 		return err
 	})
 	if errors.Is(err, query.ErrNotStarted) {
-		return s.executeShadow(ctx, job, nil)
+		return c.exec.executeShadow(ctx, job, nil)
 	}
 	return result, err
 }
 
 // takeAnswers asks a worker, which may be this process.
-func (s *process) takeAnswers(ctx context.Context, worker uint64, pipelineUID string) (taken answerlog.Batch, err error) {
-	if s.session != nil && s.session.Epoch() == worker {
-		return s.answers.Take(pipelineUID), nil
+func (c *controllerRole) takeAnswers(ctx context.Context, worker uint64, pipelineUID string) (taken answerlog.Batch, err error) {
+	if c.worker.hasEpoch(worker) {
+		return c.exec.answers.Take(pipelineUID), nil
 	}
-	err = s.askWorker(ctx, worker, http.MethodPost, answersPath+"?pipeline="+url.QueryEscape(pipelineUID), nil, &taken)
+	err = c.peers.askWorker(ctx, worker, http.MethodPost, answersPath+"?pipeline="+url.QueryEscape(pipelineUID), nil, &taken)
 	return taken, err
 }
 
-func (s *process) serveAnswers(w http.ResponseWriter, r *http.Request) {
-	if s.ofCluster(w, r) {
-		_ = json.NewEncoder(w).Encode(s.answers.Take(r.URL.Query().Get("pipeline"))) // the caller is gone if it fails
-	}
+func (wk *workerRole) serveAnswers(w http.ResponseWriter, r *http.Request) {
+	_ = json.NewEncoder(w).Encode(wk.exec.answers.Take(r.URL.Query().Get("pipeline"))) // the caller is gone if it fails
 }

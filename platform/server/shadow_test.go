@@ -113,7 +113,9 @@ func (r *shadowRig) expect(run *weirv1.ShadowRun, state weirv1.ShadowRun_State, 
 	}
 }
 
-func (r *shadowRig) savepoints() int { return len(slices.Collect(r.server.node.View().Savepoints())) }
+func (r *shadowRig) savepoints() int {
+	return len(slices.Collect(r.server.controller().raft.View().Savepoints()))
+}
 
 const (
 	identical = weirv1.ShadowRun_STATE_IDENTICAL
@@ -292,7 +294,7 @@ func TestAShadowRunReadsKafkaAndFiles(t *testing.T) {
 			source.write(account{1, 10})
 			r.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil)
 			r.until("SELECT * FROM totals", []string{"[1,10]"})
-			saved, err := r.server.savepoints.Create(r.ctx, &weirv1.CreateSavepointRequest{Pipeline: "p"})
+			saved, err := r.server.controller().services.savepoints.Create(r.ctx, &weirv1.CreateSavepointRequest{Pipeline: "p"})
 			r.must(saved, err)
 			for _, a := range []account{{1, 20}, {1, 1}, {2, 2}} {
 				source.write(a)
@@ -335,7 +337,7 @@ func TestAShadowRunCommitsNoKafkaOffsets(t *testing.T) {
 	source.write(account{1, 10})
 	r.mustApply(&weirv1.ApplyPipelineRequest{File: script(group)}, nil)
 	r.until("SELECT * FROM totals", []string{"[10]"})
-	saved, err := r.server.savepoints.Create(r.ctx, &weirv1.CreateSavepointRequest{Pipeline: "p"})
+	saved, err := r.server.controller().services.savepoints.Create(r.ctx, &weirv1.CreateSavepointRequest{Pipeline: "p"})
 	r.must(saved, err)
 	source.write(account{1, 1})
 	source.write(account{2, 2})
@@ -385,7 +387,7 @@ func TestShadowRunsAreRejectedCanceledAndCleanedUp(t *testing.T) {
 	if _, err := r.start(&weirv1.StartShadowRunRequest{File: deployed}); !strings.Contains(fmt.Sprint(err), "already has an active shadow run") || r.savepoints() != 1 {
 		t.Fatalf("a second run: %v, with %d savepoints", err, r.savepoints())
 	}
-	fork, exported := slices.Collect(r.server.node.View().Savepoints())[0], filepath.Join(r.dir, "fork")
+	fork, exported := slices.Collect(r.server.controller().raft.View().Savepoints())[0], filepath.Join(r.dir, "fork")
 	if _, stderr, exit := weir(t, r.url, "savepoint", "export", fork.ID, exported); exit != 0 {
 		t.Fatal(stderr)
 	}
@@ -404,8 +406,8 @@ func TestShadowRunsAreRejectedCanceledAndCleanedUp(t *testing.T) {
 	}
 
 	// A controller that was killed leaves a savepoint without a run.
-	p, _ := r.server.node.View().PipelineNamed("default", "p")
-	_, _ = r.server.savepoints.CreateForShadowRun(r.ctx, p, "lost") // it can be deleted before it is returned
+	p, _ := r.server.controller().raft.View().PipelineNamed("default", "p")
+	_, _ = r.server.controller().services.savepoints.CreateForShadowRun(r.ctx, p, "lost") // it can be deleted before it is returned
 	eventually(t, "the savepoint is deleted", func() bool { return r.savepoints() == 1 })
 
 	r.must(r.start(&weirv1.StartShadowRunRequest{File: deployed}))

@@ -1,108 +1,78 @@
 package server
 
 import (
-	"context"
 	"errors"
+	"maps"
+	"slices"
+	"sync"
 	"time"
-
-	"github.com/weirstream/weir/platform/base/auth/localuser"
 )
 
-// Close stops the tasks first, and then the components that they use.
-func (s *process) Close() error {
-	var errs []error
-	if s.rest != nil {
-		s.renewClaim(context.Background(), quickClaimTimeout)
-	}
-	s.handOver()
-	close(s.closing)
-	if s.rest != nil {
-		s.rest() // workers stop reporting, and would otherwise count as lost
-	}
-	if s.unpush != nil {
-		s.unpush()
-	}
-	if s.postgres != nil {
-		errs = append(errs, s.postgres.Close())
-	}
-	if s.localToken != "" {
-		localuser.RemoveToken(s.listener.Addr())
-	}
-	if s.http != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), shutdownLimit)
-		unused := time.AfterFunc(freshLimit, s.fresh.close)
-		if err := s.http.Shutdown(ctx); err != nil {
-			errs = append(errs, s.http.Close())
-		}
-		unused.Stop()
-		cancel()
-	} else if s.listener != nil {
-		errs = append(errs, s.listener.Close())
-	}
-	if s.stop != nil {
-		s.stop()
-	}
-	s.tasks.Wait()
-	s.foldCheckpoints()
-	if s.agent != nil {
-		s.agent.Close()
-		s.goodbye()
-		if err := s.usage.Close(); err != nil {
-			s.log().Warn("cannot save the latest pipeline resource usage statistics", "error", err)
-		}
-	}
-	s.sweepBlobWAL()
-	s.tracer.Close()
-	if s.disk != nil {
-		errs = append(errs, s.disk.Close()) // the tasks that used it have ended
-	}
-	if s.hub != nil {
-		s.hub.Close()
-	}
-	if s.views != nil {
-		s.views.Close()
-	}
-	s.census.Close()
-	if s.functions != nil {
-		errs = append(errs, s.functions.Close())
-	}
-	if s.topics != nil {
-		errs = append(errs, s.topics.Close())
-	}
-	s.closeOrigin()
-	if s.conn != nil {
-		s.conn.Close()
-	}
-	if s.node != nil {
-		errs = append(errs, s.node.Close())
-	}
-	if s.nats != nil {
-		s.nats.Close()
-	}
-	if s.wasm != nil {
-		errs = append(errs, s.wasm.Close(context.Background()))
-	}
-	if s.store != nil {
-		errs = append(errs, s.store.Close())
-	}
-	if s.audit != nil {
-		errs = append(errs, s.audit.Close())
-	}
-	if s.lock != nil {
-		errs = append(errs, unlockFile(s.lock))
-	}
-	return errors.Join(errs...)
+const shutdownLimit = 10 * time.Second
+
+// shutdownStep is a position in the shutdown of a process. The order is not the reverse of the startup: requests and
+// tasks stop first, and then the components that they use.
+type shutdownStep int
+
+const (
+	stepRenewStoreClaim shutdownStep = iota
+	stepTransferLeadership
+	stepSignalClosing
+	stepScheduler // workers stop reporting, and would otherwise count as lost
+	stepMetricsPush
+	stepPostgresPort
+	stepLocalToken
+	stepHTTPPort
+	stepBackgroundTasks
+	stepFoldCheckpoints
+	stepWorkerTasks
+	stepSweepBlobWAL
+	stepTracer
+	stepStateDisk
+	stepExchange
+	stepServices
+	stepRenewOrigin
+	stepOrigin
+	stepNATSConnection
+	stepRaft
+	stepEmbeddedNATS
+	stepSandbox
+	stepObjectStore
+	stepAuditLog
+	stepDataDirLock
+)
+
+// shutdownSequence closes the parts of a process. A part registers its step when it has opened, so a step is skipped if
+// the roles do not require it or the startup has failed earlier. Parts can register concurrently, each step at most once.
+type shutdownSequence struct {
+	mu    sync.Mutex // guards steps
+	steps map[shutdownStep]func() error
 }
 
-// goodbye notifies the leader of the worker's graceful shutdown. If that fails, the leader removes the worker at its next
-// registration, or when its lease expires.
-func (s *process) goodbye() {
-	if s.session == nil || s.session.Epoch() == 0 {
-		return
+func (s *shutdownSequence) add(step shutdownStep, stop func() error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.steps == nil {
+		s.steps = map[shutdownStep]func() error{}
 	}
-	ctx, done := context.WithTimeout(context.Background(), leaveLimit)
-	defer done()
-	if err := s.leader().Leave(ctx, s.session.Epoch(), "graceful shutdown"); err != nil {
-		s.log().Debug("cannot notify the leader that this worker is shutting down", "error", err)
+	s.steps[step] = stop
+}
+
+// do is add for a step that cannot fail.
+func (s *shutdownSequence) do(step shutdownStep, stop func()) {
+	s.add(step, func() error {
+		stop()
+		return nil
+	})
+}
+
+// run executes all registered steps in order, even if some fail.
+func (s *shutdownSequence) run() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var errs []error
+	for _, step := range slices.Sorted(maps.Keys(s.steps)) {
+		errs = append(errs, s.steps[step]())
 	}
+	return errors.Join(errs...)
 }

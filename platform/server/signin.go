@@ -15,37 +15,37 @@ import (
 )
 
 // signIn returns the handler for sign-ins through an identity provider, or nil if none is configured.
-func (s *process) signIn() (http.Handler, error) {
-	if s.options.SignIn.Issuer == "" {
+func (sec *security) signIn() (http.Handler, error) {
+	if sec.options.SignIn.Issuer == "" {
 		return nil, nil //nolint:nilnil // as the field of rpc.Deps has it
 	}
-	if !s.gated {
+	if !sec.gated {
 		return nil, errors.New("--oidc-issuer requires authentication: start the server with --auth on")
 	}
-	return signin.New(s.options.SignIn, signin.Deps{
-		Issue: s.issue, End: s.endToken, Clock: s.options.Clock, Log: s.log().With("part", "sign-in"),
-		Key: func() string { return s.node.View().Settings.ExchangeKey },
+	return signin.New(sec.options.SignIn, signin.Deps{
+		Issue: sec.issue, End: sec.endToken, Clock: sec.options.Clock, Log: sec.log().With("part", "sign-in"),
+		Key: func() string { return sec.raft.View().Settings.ExchangeKey },
 	})
 }
 
 // issue creates a token for a user who has signed in.
-func (s *process) issue(ctx context.Context, p signin.User, lasts time.Duration) (string, time.Time, error) {
+func (sec *security) issue(ctx context.Context, p signin.User, lasts time.Duration) (string, time.Time, error) {
 	label := "signed in: " + strings.ToValidUTF8(p.Name, "")
 	label = strings.ToValidUTF8(label[:min(len(label), catalog.MaxLabelBytes)], "")
-	t, known, err := rpc.CreateToken(ctx, s.node, catalog.CreateToken{Role: catalog.Role(p.Role), Namespace: p.Namespace, Label: label}, lasts)
+	t, known, err := rpc.CreateToken(ctx, sec.raft.Node, catalog.CreateToken{Role: catalog.Role(p.Role), Namespace: p.Namespace, Label: label}, lasts)
 	if err != nil {
 		return "", time.Time{}, err
 	}
-	s.audit.Write(audit.Entry{Time: s.options.Clock(), Who: known.ID, Role: p.Role, Method: "sign in", Namespace: p.Namespace, Target: p.Name, Outcome: "ok"})
+	sec.audit.Write(audit.Entry{Time: sec.options.Clock(), Who: known.ID, Role: p.Role, Method: "sign in", Namespace: p.Namespace, Target: p.Name, Outcome: "ok"})
 	return t.Reveal(), time.UnixMicro(known.Expires), nil
 }
 
 // endToken revokes the token that a caller presents.
-func (s *process) endToken(ctx context.Context, header string) error {
-	p, err := auth.Identify(header, s.node.View().Token, s.options.Clock())
+func (sec *security) endToken(ctx context.Context, header string) error {
+	p, err := auth.Identify(header, sec.raft.View().Token, sec.options.Clock())
 	if err != nil {
 		return err
 	}
-	_, err = s.node.Propose(ctx, &catalog.RevokeToken{At: s.options.Clock().UnixMicro(), ID: p.ID})
+	_, err = sec.raft.Propose(ctx, &catalog.RevokeToken{At: sec.options.Clock().UnixMicro(), ID: p.ID})
 	return err
 }

@@ -29,7 +29,7 @@ func TestOnlyAWorkingCompactionKeepsAPipelineAwake(t *testing.T) {
 	}
 	disarm := failpoint.Arm(failpoint.MergeWritten, 1, hangThenFail)
 	t.Cleanup(disarm)
-	r.must(r.server.pipelines.Deploy.Apply(r.ctx, &weirv1.ApplyPipelineRequest{File: `SET 'pipeline.name' = 'p'; SET 'pipeline.sleep' = '1 s';
+	r.must(r.server.controller().services.pipelines.Deploy.Apply(r.ctx, &weirv1.ApplyPipelineRequest{File: `SET 'pipeline.name' = 'p'; SET 'pipeline.sleep' = '1 s';
 		CREATE TABLE events (k INT) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');
 		CREATE MATERIALIZED VIEW counts AS SELECT k, COUNT(*) AS n FROM events GROUP BY k`}))
 	eventually(t, "a compaction starts", func() bool {
@@ -37,7 +37,7 @@ func TestOnlyAWorkingCompactionKeepsAPipelineAwake(t *testing.T) {
 		return started.Load()
 	})
 	state := func() (state catalog.JobState) {
-		for p := range r.server.node.View().Pipelines("") {
+		for p := range r.server.controller().raft.View().Pipelines("") {
 			state = p.Job.State
 		}
 		return state

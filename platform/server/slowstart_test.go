@@ -25,7 +25,7 @@ func TestAServerStartsAlthoughItsTopicsTakeLongToOpen(t *testing.T) {
 	o := Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0"}
 	s, err := launch(t.Context(), o)
 	check(err)
-	js, err := jetstream.New(s.conn)
+	js, err := jetstream.New(s.controller().nats.conn)
 	check(err)
 	_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S"})
 	check(err)

@@ -66,7 +66,8 @@ func TestALeaderWithoutAMajorityDeletesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	definitions, s := pipelines.New(pipelines.Options{Node: leader, Blobs: blobs}), &process{node: leader, blobs: blobs}
+	definitions := pipelines.New(pipelines.Options{Node: leader, Blobs: blobs})
+	gc := &garbageCollector{raft: &raftNode{Node: leader}, objects: &objectStore{blobs: blobs}}
 	must(definitions.Sweep(ctx, time.Now()))
 
 	net.Cut("a", "b")
@@ -81,9 +82,9 @@ func TestALeaderWithoutAMajorityDeletesNothing(t *testing.T) {
 			_, err := definitions.Sweep(ctx, time.Now().Add(pipelines.OrphanAge))
 			return err
 		},
-		"manifest": func(ctx context.Context) error { return s.deleteUnusedManifest(ctx, manifest) },
+		"manifest": func(ctx context.Context) error { return gc.deleteUnusedManifest(ctx, manifest) },
 		"leftovers": func(ctx context.Context) error {
-			return (&leftovers{server: s, clock: time.Now}).sweep(ctx, leader.View())
+			return (&leftovers{gc: gc, clock: time.Now}).sweep(ctx, leader.View())
 		},
 	} {
 		limited, cancel := context.WithTimeout(ctx, 100*time.Millisecond)

@@ -43,22 +43,22 @@ func TestAReadTokenCannotSeeAStoredCredential(t *testing.T) {
 		text := func(key, value string) string {
 			return strings.NewReplacer("NAME", name, "KEY", key, "VALUE", value).Replace(c.text)
 		}
-		if _, err := s.pipelines.Deploy.Apply(ctx, &weirv1.ApplyPipelineRequest{File: text("X-Team", c.value), Stopped: true}); err != nil {
+		if _, err := s.controller().services.pipelines.Deploy.Apply(ctx, &weirv1.ApplyPipelineRequest{File: text("X-Team", c.value), Stopped: true}); err != nil {
 			t.Fatal(err)
 		}
 		// Apply rejects the credential, so the text is replaced in the catalog. The graph already has the value.
 		stored := text("Authorization", c.value)
-		p, _ := s.node.View().PipelineNamed("default", name)
+		p, _ := s.controller().raft.View().PipelineNamed("default", name)
 		revision := p.Current
 		revision.Spec = jobgraph.DigestOf([]byte(stored))
-		_, err := s.blobs.Put(ctx, objects.File(revision.Spec), strings.NewReader(stored))
+		_, err := s.controller().objects.blobs.Put(ctx, objects.File(revision.Spec), strings.NewReader(stored))
 		if err == nil {
-			_, err = s.node.Propose(ctx, &catalog.ApplyPipeline{At: 1, Namespace: "default", Name: name, Revision: revision})
+			_, err = s.controller().raft.Propose(ctx, &catalog.ApplyPipeline{At: 1, Namespace: "default", Name: name, Revision: revision})
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		savepoint, err := s.savepoints.Create(ctx, &weirv1.CreateSavepointRequest{Pipeline: name})
+		savepoint, err := s.controller().services.savepoints.Create(ctx, &weirv1.CreateSavepointRequest{Pipeline: name})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -93,13 +93,13 @@ func TestAReadTokenCannotSeeOrRedirectTheCredentialOfAStoredTable(t *testing.T) 
 	}))
 	defer other.Close()
 	statement := "CREATE TABLE h (a INT) WITH ('connector' = 'http', 'url' = '" + other.URL + `/own', 'poll_interval' = '1s', 'headers.Cookie' = 'hunter2''s "&"')`
-	if _, err := s.node.Propose(t.Context(), &catalog.DefineTables{At: 1, Namespace: "default", Tables: []catalog.TableChange{{Name: "h", Statement: statement}}}); err != nil {
+	if _, err := s.controller().raft.Propose(t.Context(), &catalog.DefineTables{At: 1, Namespace: "default", Tables: []catalog.TableChange{{Name: "h", Statement: statement}}}); err != nil {
 		t.Fatal(err)
 	}
 	for role, header := range map[catalog.Role][]string{catalog.RoleAdmin: admin, catalog.RoleRead: reader} {
 		const streaming = "SET 'execution.runtime-mode' = 'streaming'; "
 		explained := ""
-		err := s.queries.Run(auth.With(t.Context(), auth.Principal{Role: role}), &weirv1.RunQueryRequest{Sql: streaming + "EXPLAIN SELECT a FROM h"}, func(m *weirv1.RunQueryResponse) error {
+		err := s.controller().services.queries.Run(auth.With(t.Context(), auth.Principal{Role: role}), &weirv1.RunQueryRequest{Sql: streaming + "EXPLAIN SELECT a FROM h"}, func(m *weirv1.RunQueryResponse) error {
 			explained += m.String()
 			return nil
 		})

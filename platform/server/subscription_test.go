@@ -136,7 +136,7 @@ func TestSubscribersResumeAfterRestartsAndFollowABackfill(t *testing.T) {
 	a.publish(`{"k":"b","id":6}`)
 	a.await("SELECT total FROM totals WHERE k = 'b'", "[[16]]")
 	// After a restart, they come from the retained checkpoints.
-	p, _ := a.node.View().PipelineNamed(catalog.DefaultNamespace, "p")
+	p, _ := a.controller().raft.View().PipelineNamed(catalog.DefaultNamespace, "p")
 	retained := slices.ContainsFunc(p.Job.Retained, func(cp catalog.Checkpoint) bool { return strings.Contains(all.lastID, fmt.Sprintf(".%d.", cp.ID)) })
 	all.connect()
 	if all.next(); retained && all.snapshots > 1 && a.lastCheckpoint("p") == p.Job.Last.ID {
@@ -151,7 +151,7 @@ func TestSubscribersResumeAfterRestartsAndFollowABackfill(t *testing.T) {
 }
 
 func (a *application) lastCheckpoint(pipeline string) uint64 {
-	p, _ := a.node.View().PipelineNamed(catalog.DefaultNamespace, pipeline)
+	p, _ := a.controller().raft.View().PipelineNamed(catalog.DefaultNamespace, pipeline)
 	return p.Job.Last.ID
 }
 
@@ -172,7 +172,7 @@ func TestASnapshotSpansCheckpoints(t *testing.T) {
 	fast.await(1, publish("a")...)
 
 	got, responses, done := map[string]int{}, 0, errors.New("done")
-	err := a.views.Subscribe(a.ctx, &weirv1.SubscribeViewRequest{View: "latest"}, func(m *weirv1.SubscribeViewResponse) error {
+	err := a.controller().services.views.Subscribe(a.ctx, &weirv1.SubscribeViewRequest{View: "latest"}, func(m *weirv1.SubscribeViewResponse) error {
 		if responses++; (m.GetSnapshot() != nil) != (responses == 1) || m.GetConsistent() == (m.GetCursor() == views.SnapshotCursor) {
 			t.Errorf("response %d: snapshot %v, cursor %s, consistent %t", responses, m.GetSnapshot(), m.GetCursor(), m.GetConsistent())
 		}
@@ -206,7 +206,7 @@ func TestRowsExpireForSubscribersWhileThePipelineSleeps(t *testing.T) {
 	}
 	for !s.next() || len(s.rows) > 0 {
 	}
-	for p := (&catalog.Pipeline{}); p.Job.State != catalog.JobDormant; p, _ = a.node.View().PipelineNamed(catalog.DefaultNamespace, "p") {
+	for p := (&catalog.Pipeline{}); p.Job.State != catalog.JobDormant; p, _ = a.controller().raft.View().PipelineNamed(catalog.DefaultNamespace, "p") {
 		a.check(a.ctx.Err())
 		time.Sleep(20 * time.Millisecond)
 	}

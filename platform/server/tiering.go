@@ -13,17 +13,17 @@ import (
 const externalSyncDelay = 150 * time.Second
 
 // natsSyncDelay returns the age at which a message is durable if syncNATS cannot make it so, and otherwise 0.
-func (s *process) natsSyncDelay() time.Duration {
-	if s.nats != nil || s.natsSyncsAlways() {
+func (c *natsClient) natsSyncDelay() time.Duration {
+	if c.embedded || c.syncsAlways {
 		return 0
 	}
 	return externalSyncDelay
 }
 
 // checkTiering reports the topics whose history cannot be maintained.
-func (s *process) checkTiering() rpc.Check {
+func (c *controllerRole) checkTiering() rpc.Check {
 	return rpc.Check{Name: "tiering", Do: func(context.Context) (findings []rpc.Finding, _ error) {
-		for _, err := range s.topics.TieringErrors() {
+		for _, err := range c.services.topics.TieringErrors() {
 			hint := "check the object store and NATS; the topic rejects records when it reaches --local-bytes"
 			switch {
 			case errors.Is(err, jetstream.ErrNotOwner):

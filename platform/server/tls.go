@@ -31,12 +31,12 @@ func openTLS(o *Options) (*tlsfiles.Keeper, error) {
 }
 
 // keepTLS looks after the files.
-func (s *process) keepTLS(ctx context.Context) {
-	if s.tls != nil {
-		s.tasks.Go(func() { s.tls.Run(ctx) })
+func (n *node) keepTLS(ctx context.Context) {
+	if n.tls != nil {
+		n.tasks.Go(func() { n.tls.Run(ctx) })
 	}
-	if s.trust != nil {
-		s.tasks.Go(func() { s.trust.Run(ctx) })
+	if n.trust != nil {
+		n.tasks.Go(func() { n.trust.Run(ctx) })
 	}
 }
 

@@ -12,12 +12,12 @@ import (
 )
 
 // meterUsage returns the meter that totals the usage of this process's tasks.
-func (s *process) meterUsage() *usage.Meter {
+func (wk *workerRole) meterUsage() *usage.Meter {
 	return usage.NewMeter(usage.MeterOptions{
-		Worker: s.options.WorkerID, Store: usage.OpenLog(s.conn), Log: s.log(), Clock: s.options.Clock,
+		Worker: wk.options.WorkerID, Store: usage.OpenLog(wk.exec.nats.conn), Log: wk.log(), Clock: wk.options.Clock,
 		Read: func() (out []usage.Reading) {
-			for _, uid := range s.agent.Worker().Jobs() {
-				if j := s.agent.Worker().Job(uid); j != nil {
+			for _, uid := range wk.agent.Worker().Jobs() {
+				if j := wk.agent.Worker().Job(uid); j != nil {
 					out = append(out, readings(j.Pipeline(), j.Tasks())...)
 				}
 			}

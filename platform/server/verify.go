@@ -14,34 +14,32 @@ import (
 // verifyPath is where a worker executes verification jobs for the leader.
 const verifyPath = auth.InternalPath + "verify"
 
-func (s *process) newVerifyService() *verify.Service {
+func (c *controllerRole) newVerifyService() *verify.Service {
 	return &verify.Service{
-		Pipelines: s.pipelines.Deploy, Savepoints: s.savepoints, Checkpoints: s.controller, Completeness: s.pipelines.Completeness,
-		Dispatch: s.dispatchVerification, Log: s.log(),
+		Pipelines: c.services.pipelines.Deploy, Savepoints: c.services.savepoints, Checkpoints: c.services.scheduler, Completeness: c.services.pipelines.Completeness,
+		Dispatch: c.dispatchVerification, Log: c.log(),
 	}
 }
 
-func (s *process) verifyWorker() *verify.Worker {
+func (e *executor) verifyWorker() *verify.Worker {
 	return &verify.Worker{
-		Blobs: s.blobs, OpenSource: s.openSource, OpenSink: s.openSink, NewState: s.newState, NewOperator: s.newIsolatedOperator,
-		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(), Redact: s.hidden.Text,
+		Blobs: e.objects.blobs, OpenSource: e.openSource, OpenSink: e.openSink, NewState: e.newState, NewOperator: e.newIsolatedOperator,
+		Memory: e.memory, MemoryLimit: e.options.QueryBytes, SpillDir: e.spillDir(), Redact: e.hidden.Text,
 	}
 }
 
-func (s *process) serveVerification(w http.ResponseWriter, r *http.Request) {
-	if s.ofCluster(w, r) {
-		ctx, cancel := s.untilClosing(r.Context())
-		defer cancel(nil)
-		workerjob.Serve(w, r.WithContext(ctx), s.verifyWorker().Execute)
-	}
+func (wk *workerRole) serveVerification(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := wk.untilClosing(r.Context())
+	defer cancel(nil)
+	workerjob.Serve(w, r.WithContext(ctx), wk.exec.verifyWorker().Execute)
 }
 
 // dispatchVerification executes a job on a worker, which is this process if no dedicated worker accepts the job.
-func (s *process) dispatchVerification(ctx context.Context, job *verify.Job, release func()) (outcomes []*verify.Outcome, err error) {
-	ctx, cancel := s.untilClosing(ctx)
+func (c *controllerRole) dispatchVerification(ctx context.Context, job *verify.Job, release func()) (outcomes []*verify.Outcome, err error) {
+	ctx, cancel := c.untilClosing(ctx)
 	defer cancel(nil)
-	err = s.onAnyWorker(ctx, func(ctx context.Context, client *http.Client, address string) (err error) {
-		outcomes, err = workerjob.Post[[]*verify.Outcome](ctx, client, address+verifyPath, s.exchangeKey(), job, release)
+	err = c.peers.onAnyWorker(ctx, func(ctx context.Context, client *http.Client, address string) (err error) {
+		outcomes, err = workerjob.Post[[]*verify.Outcome](ctx, client, address+verifyPath, c.raft.exchangeKey(), job, release)
 		if err == nil && len(outcomes) != len(job.Targets) {
 			err = errors.New("the worker's response is incomplete")
 		}
@@ -50,21 +48,8 @@ func (s *process) dispatchVerification(ctx context.Context, job *verify.Job, rel
 	switch {
 	case !errors.Is(err, query.ErrNotStarted):
 		return outcomes, err
-	case !s.options.has(RoleWorker):
+	case !c.options.has(RoleWorker):
 		return nil, errors.New("no worker of the leader's version is available")
 	}
-	return s.verifyWorker().Execute(ctx, job, release)
-}
-
-// untilClosing returns a context that is canceled when the process starts to shut down.
-func (s *process) untilClosing(ctx context.Context) (context.Context, context.CancelCauseFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	go func() {
-		select {
-		case <-s.closing:
-			cancel(errors.New("the server is shutting down"))
-		case <-ctx.Done():
-		}
-	}()
-	return ctx, cancel
+	return c.exec.verifyWorker().Execute(ctx, job, release)
 }

@@ -46,10 +46,10 @@ func (r *shadowRig) repair(delayWrite, afterComparison func()) *weirv1.Verificat
 func (r *shadowRig) repairWith(request *weirv1.RepairPipelineRequest, delayWrite, afterComparison func()) *weirv1.Verification {
 	r.t.Helper()
 	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-		workerjob.Serve(w, request, r.server.verifyWorker().Execute)
+		workerjob.Serve(w, request, r.server.controller().exec.verifyWorker().Execute)
 	}))
 	defer worker.Close()
-	service := r.server.verifier
+	service := r.server.controller().services.verifier
 	service.Dispatch = func(ctx context.Context, job *verify.Job, release func()) ([]*verify.Outcome, error) {
 		if delayWrite != nil && len(job.Corrections) > 0 {
 			release()
@@ -60,7 +60,7 @@ func (r *shadowRig) repairWith(request *weirv1.RepairPipelineRequest, delayWrite
 		}
 		return workerjob.Post[[]*verify.Outcome](ctx, worker.Client(), worker.URL, "", job, release)
 	}
-	defer func() { service.Dispatch = r.server.dispatchVerification }()
+	defer func() { service.Dispatch = r.server.controller().dispatchVerification }()
 	response, err := service.Repair(r.ctx, request)
 	r.must(response, err)
 	return response.GetVerification()
@@ -123,8 +123,8 @@ func TestVerifyRecomputesViews(t *testing.T) {
 	}
 	r.stop("p")
 	r.expectResults(r.verify(), patterns...)
-	events, _ := r.server.topics.Topic("default", "events")
-	r.must(r.server.conn.RequestWithContext(r.ctx, "$JS.API.STREAM.PURGE."+events.Stream, nil))
+	events, _ := r.server.controller().services.topics.Topic("default", "events")
+	r.must(r.server.controller().nats.conn.RequestWithContext(r.ctx, "$JS.API.STREAM.PURGE."+events.Stream, nil))
 	r.expectResults(r.verify("v00", "v06"), "INCONCLUSIVE.*no longer contains", "EQUAL")
 }
 
@@ -264,13 +264,13 @@ func TestVerifyListsTheKeysOfAWrongView(t *testing.T) {
 	r.send("events", 3, func(i int) string { return fmt.Sprintf(`{"k":%d,"v":765432%[1]d,"s":1}`, i) })
 	r.publish("events", 1, `{"k":4,"v":1,"s":1}`)
 	r.until("SELECT k FROM v", []string{"[2]", "[3]", "[4]"})
-	r.server.verifier.Dispatch = func(ctx context.Context, job *verify.Job, release func()) ([]*verify.Outcome, error) {
+	r.server.controller().services.verifier.Dispatch = func(ctx context.Context, job *verify.Job, release func()) ([]*verify.Outcome, error) {
 		var altered verify.Job
 		encoded, _ := json.Marshal(job)
 		r.must(nil, json.Unmarshal(bytes.ReplaceAll(encoded, []byte("7654321"), []byte("7654322")), &altered))
-		return r.server.dispatchVerification(ctx, &altered, release)
+		return r.server.controller().dispatchVerification(ctx, &altered, release)
 	}
-	response, err := r.server.verifier.Repair(r.ctx, &weirv1.RepairPipelineRequest{Name: "p"})
+	response, err := r.server.controller().services.verifier.Repair(r.ctx, &weirv1.RepairPipelineRequest{Name: "p"})
 	r.must(response, err)
 	r.expectResults(response.GetVerification(), `DIFFERENT {"k":1} {"k":2} repaired=0 .*--backfill`)
 }

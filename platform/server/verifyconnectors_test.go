@@ -38,11 +38,11 @@ INSERT INTO o SELECT MOD(id, 2), SUM(balance) FROM accounts GROUP BY MOD(id, 2);
 			db.Exec(t, "UPDATE "+table+" SET v = 0 WHERE k = 1")
 			r.expectResults(r.repair(nil, nil), `DIFFERENT {"k":1} repaired=1`, "EQUAL")
 			r.untilRows(db, sums, "60", "40")
-			r.server.verifier.Dispatch = func(ctx context.Context, job *verify.Job, release func()) ([]*verify.Outcome, error) {
+			r.server.controller().services.verifier.Dispatch = func(ctx context.Context, job *verify.Job, release func()) ([]*verify.Outcome, error) {
 				source.write(account{5, 50}) // it follows the checkpoint
-				return r.server.dispatchVerification(ctx, job, release)
+				return r.server.controller().dispatchVerification(ctx, job, release)
 			}
-			response, err := r.server.verifier.Verify(r.ctx, &weirv1.VerifyPipelineRequest{Name: "p"})
+			response, err := r.server.controller().services.verifier.Verify(r.ctx, &weirv1.VerifyPipelineRequest{Name: "p"})
 			r.must(response, err)
 			r.expectResults(response.GetVerification(), "EQUAL", "EQUAL")
 		})

@@ -16,14 +16,14 @@ func TestEditsOfAStackMatchAModel(t *testing.T) {
 	t.Parallel()
 	a := startApplication(t)
 	const namespace = "shop"
-	_, err := a.node.Propose(a.ctx, &catalog.CreateNamespace{At: 1, Name: namespace})
+	_, err := a.controller().raft.Propose(a.ctx, &catalog.CreateNamespace{At: 1, Name: namespace})
 	a.check(err)
 	run := func(want, format string, args ...any) {
 		t.Helper()
 		a.expectResponse("POST /v1/sql?after=now&namespace="+namespace, fmt.Sprintf(format, args...), want)
 	}
 	for name, format := range map[string]string{"input": "json", "scaled": "json", "exported": "changelog-json"} {
-		_, err := a.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Namespace: namespace, Name: name, Partitions: 2})
+		_, err := a.controller().services.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Namespace: namespace, Name: name, Partitions: 2})
 		a.check(err)
 		run("created", "CREATE TABLE %s (k INT, v INT) WITH ('connector' = 'topic', 'topic' = '%[1]s', 'format' = '%s')", name, format)
 	}

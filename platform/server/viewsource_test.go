@@ -74,7 +74,7 @@ func TestAPipelineReadsAViewThatFitsItsTable(t *testing.T) {
 		name := fmt.Sprint("wrong", i)
 		read(name, c.view, c.columns)
 		p := &catalog.Pipeline{}
-		for ; p.Job.Error == nil; p, _ = a.node.View().PipelineNamed(catalog.DefaultNamespace, name) {
+		for ; p.Job.Error == nil; p, _ = a.controller().raft.View().PipelineNamed(catalog.DefaultNamespace, name) {
 			if a.ctx.Err() != nil {
 				t.Fatalf("%s: the pipeline does not fail", c.columns)
 			}

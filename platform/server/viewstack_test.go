@@ -37,7 +37,7 @@ func (a *application) awaitJob(name string, state catalog.JobState) *catalog.Pip
 
 func (a *application) awaitJobIn(namespace, name string, state catalog.JobState) *catalog.Pipeline {
 	a.t.Helper()
-	for u := range a.node.Watch(a.ctx, 0) {
+	for u := range a.controller().raft.Watch(a.ctx, 0) {
 		if p, ok := u.State.PipelineNamed(namespace, name); ok && p.Job.State == state {
 			return p
 		}
@@ -82,7 +82,7 @@ func TestAStackOfViewsSleepsAndWakesFromTheBottom(t *testing.T) {
 func TestAPipelineFileReadsWholeCheckpointsOfAViewAndSleeps(t *testing.T) {
 	t.Parallel()
 	a := startApplication(t)
-	_, err := a.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "copy", Partitions: 1})
+	_, err := a.controller().services.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "copy", Partitions: 1})
 	a.check(err)
 	a.apply("base", stackBase, false)
 	const file = `pipeline: reader
@@ -119,7 +119,7 @@ func TestAStoppedPipelineMakesOnlyItsDescendantsStale(t *testing.T) {
 	if got := a.exchange("POST /v1/sql", "SELECT * FROM west, east"); !strings.Contains(got, "pipeline west is not running") {
 		t.Errorf("a query without a common epoch returned %s", got)
 	}
-	list, err := a.views.List(a.ctx, &weirv1.ListViewsRequest{})
+	list, err := a.controller().services.views.List(a.ctx, &weirv1.ListViewsRequest{})
 	a.check(err)
 	for _, v := range list.GetViews() {
 		stale := v.GetStale().GetPipeline() == "west" && v.GetStale().GetReason() == "stopped"
@@ -135,7 +135,7 @@ func TestAStoppedPipelineMakesOnlyItsDescendantsStale(t *testing.T) {
 func TestAReaderOfViewsIsBackfilledWithItsSink(t *testing.T) {
 	t.Parallel()
 	a := startApplication(t)
-	_, err := a.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "large", Partitions: 1})
+	_, err := a.controller().services.topics.Create(a.ctx, &weirv1.CreateTopicRequest{Name: "large", Partitions: 1})
 	a.check(err)
 	const sink = "CREATE TABLE large (k STRING, total BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'large', 'format' = 'json');"
 	const upper = sink + "CREATE MATERIALIZED VIEW upper AS SELECT k, total FROM totals WHERE total > %d; INSERT INTO large SELECT * FROM upper;"
@@ -163,13 +163,13 @@ func TestATransactionKeepsItsCheckpointsThroughGarbageCollection(t *testing.T) {
 	a.await("SELECT * FROM top", "[[1]]")
 	transaction := query.NewSnapshot(a.ctx)
 	read := func(view string) (rows []string, err error) {
-		err = a.queries.Run(query.WithSnapshot(a.ctx, transaction), &weirv1.RunQueryRequest{Sql: "SELECT n FROM " + view}, func(m *weirv1.RunQueryResponse) error {
+		err = a.controller().services.queries.Run(query.WithSnapshot(a.ctx, transaction), &weirv1.RunQueryRequest{Sql: "SELECT n FROM " + view}, func(m *weirv1.RunQueryResponse) error {
 			rows = append(rows, m.GetRows()...)
 			return nil
 		})
 		return rows, err
 	}
-	collect := func() { a.sweepPipelines(a.ctx, a.node.View(), map[string]sweepMark{}) }
+	collect := func() { a.controller().gc.sweepPipelines(a.ctx, a.controller().raft.View(), map[string]sweepMark{}) }
 	_, err := read("seen")
 	a.check(err)
 	for i := range 8 {

@@ -14,23 +14,20 @@ import (
 const logPath = auth.InternalPath + "log"
 
 // workerLog returns the last log lines of a worker, which may be this process.
-func (s *process) workerLog(ctx context.Context, epoch uint64, lines int) (out []logbook.Line, err error) {
-	if s.session != nil && s.session.Epoch() == epoch {
-		return s.journal.Tail("", lines), nil
+func (c *controllerRole) workerLog(ctx context.Context, epoch uint64, lines int) (out []logbook.Line, err error) {
+	if c.worker.hasEpoch(epoch) {
+		return c.journal.Tail("", lines), nil
 	}
-	err = s.askWorker(ctx, epoch, http.MethodGet, logPath+"?lines="+strconv.Itoa(lines), http.NoBody, &out)
+	err = c.peers.askWorker(ctx, epoch, http.MethodGet, logPath+"?lines="+strconv.Itoa(lines), http.NoBody, &out)
 	return out, err
 }
 
 // answerLog serves the leader's request for log lines.
-func (s *process) answerLog(w http.ResponseWriter, r *http.Request) {
-	if !s.ofCluster(w, r) {
-		return
-	}
+func (wk *workerRole) answerLog(w http.ResponseWriter, r *http.Request) {
 	lines, err := strconv.Atoi(r.URL.Query().Get("lines"))
 	if err != nil || lines < 0 {
 		http.Error(w, "the lines parameter must be a non-negative integer", http.StatusBadRequest)
 		return
 	}
-	_ = json.NewEncoder(w).Encode(s.journal.Tail("", lines)) // the caller is gone if it fails
+	_ = json.NewEncoder(w).Encode(wk.journal.Tail("", lines)) // the caller is gone if it fails
 }
