@@ -3,15 +3,12 @@ package server
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"net/url"
 
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
-	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/shadow"
-	"github.com/weirstream/weir/platform/service/workerjob"
 )
 
 // answersPath is where a worker hands over the answers to a pipeline's external calls.
@@ -23,35 +20,19 @@ const shadowPath = auth.InternalPath + "shadow"
 func (c *controllerRole) newShadowService() *shadow.Service {
 	return shadow.New(shadow.Options{
 		Pipelines: c.services.pipelines.Deploy, Savepoints: c.services.savepoints, TakeAnswers: c.takeAnswers, Dispatch: c.dispatchShadow,
-		Memory: c.memory, MemoryLimit: c.options.QueryBytes, Redact: c.hidden.Text, Log: c.log(), Wait: c.options.shadowWait,
+		Memory: c.memory, MemoryLimit: c.options.QueryBytes, Redact: c.hidden.Text, Wait: c.options.shadowWait,
 	})
 }
 
 func (e *executor) executeShadow(ctx context.Context, job *shadow.Job, _ func()) (*shadow.Result, error) {
-	ctx, cancel := e.untilClosing(ctx)
-	defer cancel(nil)
 	e.log().Debug("replaying a shadow run", "run", job.ID)
-	w := &shadow.Worker{
-		Blobs: e.objects.blobs, Modules: e.modules, Quotas: &e.quotas, OpenSource: e.openSource, NewState: e.newState,
-		Memory: e.memory, MemoryLimit: e.options.QueryBytes, SpillDir: e.spillDir(), Secret: e.findSecret, Redact: e.hidden.Text,
-	}
+	w := &shadow.Worker{Runner: e.jobRunner(), Modules: e.modules, Quotas: &e.quotas, Secret: e.findSecret}
 	return w.Execute(ctx, job), nil
 }
 
-func (wk *workerRole) serveShadow(w http.ResponseWriter, r *http.Request) {
-	workerjob.Serve(w, r, wk.exec.executeShadow)
-}
-
 // dispatchShadow executes a job on a dedicated worker, or in this process if none accepts it.
-func (c *controllerRole) dispatchShadow(ctx context.Context, job *shadow.Job) (result *shadow.Result, err error) {
-	err = c.peers.onAnyWorker(ctx, func(ctx context.Context, client *http.Client, address string) (err error) {
-		result, err = workerjob.Post[*shadow.Result](ctx, client, address+shadowPath, c.raft.exchangeKey(), job, func() {})
-		return err
-	})
-	if errors.Is(err, query.ErrNotStarted) {
-		return c.exec.executeShadow(ctx, job, nil)
-	}
-	return result, err
+func (c *controllerRole) dispatchShadow(ctx context.Context, job *shadow.Job) (*shadow.Result, error) {
+	return dispatchJob(ctx, c.peers, shadowPath, job, func() {}, c.exec.executeShadow)
 }
 
 // takeAnswers asks a worker, which may be this process.

@@ -90,17 +90,41 @@ func TestShadowRunOfAViewSourceOnAWorker(t *testing.T) {
 	r.checkRecordedShadows("", func(id, v int) { r.publish("changes", id, `{"id":%d,"v":%d}`, id, v) })
 }
 
+// wideRowsScript has a view of rows with 1,000 characters, whose column k is constant.
+func wideRowsScript(filter string) string {
+	return editingSettings + `CREATE TABLE events (i INT, s STRING) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');
+		CREATE MATERIALIZED VIEW v AS SELECT 0 AS k, i, s FROM events WHERE ` + filter + `;
+		CREATE MATERIALIZED VIEW n AS SELECT COUNT(*) AS n FROM events;`
+}
+
+// shadowWideRows compares a filter with one that keeps all rows.
+func (r *shadowRig) shadowWideRows(filter, key string, thousands int) *weirv1.ShadowRun {
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: wideRowsScript("i <> 0")}, nil)
+	return r.shadow(&weirv1.StartShadowRunRequest{File: wideRowsScript(filter), Key: []string{key}}, func() {
+		for batch := range thousands {
+			r.send("events", 1000, func(i int) string { return fmt.Sprintf(`{"i":%d,"s":"%01000d"}`, batch*1000+i, i) })
+		}
+		r.until("SELECT n FROM n", []string{fmt.Sprintf("[%d]", thousands*1000)})
+	})
+}
+
+// The differing rows of a single key cannot spill.
 func TestShadowRunUsesTheMemoryOfTheWorker(t *testing.T) {
 	t.Parallel()
 	r := startShadowCluster(t, Options{QueryBytes: 1 << 20}, "events")
-	file := editingSettings + `CREATE TABLE events (s STRING) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');
-		CREATE MATERIALIZED VIEW v AS SELECT s FROM events; CREATE MATERIALIZED VIEW n AS SELECT COUNT(*) AS n FROM events;`
-	r.mustApply(&weirv1.ApplyPipelineRequest{File: file}, nil)
-	run := r.shadow(&weirv1.StartShadowRunRequest{File: file}, func() {
-		r.send("events", 2000, func(i int) string { return fmt.Sprintf(`{"s":"%01000d"}`, i) })
-		r.until("SELECT n FROM n", []string{"[2000]"})
-	})
+	run := r.shadowWideRows("i = 1", "k", 2)
 	if r.expect(run, weirv1.ShadowRun_STATE_FAILED); !strings.Contains(run.GetSummary(), "raise the limit") {
 		t.Error(run.GetSummary())
+	}
+}
+
+// The output of each of the three replays is twice as large as the worker's memory limit.
+func TestAShadowRunSpillsItsOutput(t *testing.T) {
+	t.Parallel()
+	r := startShadowCluster(t, Options{QueryBytes: 8 << 20}, "events")
+	run := r.shadowWideRows("i <> 7777", "i", 16)
+	r.expect(run, different, "7777")
+	if v := run.GetOutputs()[1]; v.GetKeys() != 16_000 || len(v.GetDifferences()[0].GetShadowRows()) != 0 {
+		t.Errorf("got %v, want 16000 keys, of which the new version lacks one", v)
 	}
 }

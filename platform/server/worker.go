@@ -68,9 +68,9 @@ func (wk *workerRole) addRoutes(mux *rpc.Router) {
 	route("GET "+remote.Path, wk.hub.ServeHTTP)
 	route("POST "+lookPath, wk.answerLook)
 	route("POST "+answersPath, wk.serveAnswers)
-	route("POST "+shadowPath, wk.serveShadow)
+	route("POST "+shadowPath, jobHandler(wk.node, wk.exec.executeShadow))
 	route("POST "+queryPath, wk.queryHandler())
-	route("POST "+verifyPath, wk.serveVerification)
+	route("POST "+verifyPath, jobHandler(wk.node, wk.exec.verifyWorker().Execute))
 	route("GET "+logPath, wk.answerLog)
 }
 

@@ -2,16 +2,15 @@ package shadow
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
+	"github.com/weirstream/weir/platform/service/workerjob"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -26,10 +25,9 @@ const (
 
 // comparison writes the report of a run.
 type comparison struct {
-	ctx     context.Context
-	memory  *memory.Account
-	request *weirv1.StartShadowRunRequest
-	report  *weirv1.ShadowRun
+	execution *workerjob.Execution
+	request   *weirv1.StartShadowRunRequest
+	report    *weirv1.ShadowRun
 
 	newCalls, unrecordedCalls uint64
 	outputsCompared
@@ -105,7 +103,10 @@ func (c *comparison) addOutputs(production, shadow, control map[string]*output) 
 		var varying []string
 		again, sameSize := control[name], true
 		if again != nil {
-			varying, sameSize = varyingColumns(before, again)
+			var err error
+			if varying, sameSize, err = c.varyingColumns(before, again); err != nil {
+				return fmt.Errorf("cannot compare %s: %w", name, err)
+			}
 		}
 		stable := without(columns, varying)
 		if !sameSize || len(stable) == 0 {
@@ -152,26 +153,18 @@ const (
 // exceedsNoise reports whether the differences in a non-deterministic column are too many to be caused by chance. If
 // there are fewer, and some are in keys for which both replays of production agree, the run is inconclusive.
 func (c *comparison) exceedsNoise(name, column string, key []string, before, after, again *output) (bool, error) {
-	columns := append(slices.Clone(key), column)
-	var differing [2]map[string][]string
-	for i, other := range []*output{again, after} {
-		diff, err := c.diffRows(before, other, columns, key)
-		if err != nil {
-			return false, err
-		}
-		defer c.memory.Release(diff.reserved)
-		differing[i] = diff.differing
+	n, err := c.measureNoise(before, after, again, append(slices.Clone(key), column), key)
+	if err != nil {
+		return false, err
 	}
-	noisy, suspects := differing[0], differing[1]
-	maps.DeleteFunc(suspects, func(k string, rows []string) bool { return len(rows) <= len(noisy[k]) })
-	note := fmt.Sprintf("column %s of %s is non-deterministic for %d keys", column, name, len(noisy))
-	exceeds := len(suspects) > noiseFactor*len(noisy)+noiseMargin
+	note := fmt.Sprintf("column %s of %s is non-deterministic for %d keys", column, name, n.noisy)
+	exceeds := n.suspects > noiseFactor*n.noisy+noiseMargin
 	switch {
 	case exceeds:
 		note += ", which can be among the differing keys"
-	case len(suspects) > 0:
+	case n.suspects > 0:
 		c.skipped = true
-		note += fmt.Sprintf(" and is not compared, but it differs for %d other keys, such as %s", len(suspects), truncate(slices.Min(slices.Collect(maps.Keys(suspects)))))
+		note += fmt.Sprintf(" and is not compared, but it differs for %d other keys, such as %s", n.suspects, truncate(n.firstSuspect))
 	default:
 		note += " and is not compared"
 	}

@@ -2,7 +2,6 @@ package shadow
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"hash/maphash"
 	"maps"
@@ -11,18 +10,22 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
+	"github.com/weirstream/weir/platform/service/spool"
 )
 
 // varyingColumns returns the columns whose values differ between two replays of the same version. The replays are not
 // comparable if their numbers of rows differ.
-func varyingColumns(a, b *output) (varying []string, sameSize bool) {
-	seed, sums, rows := maphash.MakeSeed(), make([]uint64, len(a.columns)), 0
-	for sign, o := range map[int]*output{1: a, -1: b} {
-		for row, count := range o.rows {
+func (c *comparison) varyingColumns(a, b *output) (varying []string, sameSize bool, err error) {
+	seed, sums, rows := maphash.MakeSeed(), make([]uint64, len(a.columns)), int64(0)
+	for sign, o := range map[int64]*output{1: a, -1: b} {
+		if err := o.each(c.execution.Context, func(values []string, count int64) error {
 			rows += sign * count
-			for i, value := range valuesOf(row)[:len(sums)] {
+			for i, value := range values[:len(sums)] {
 				sums[i] += maphash.String(seed, value) * uint64(sign*count)
 			}
+			return nil
+		}); err != nil {
+			return nil, false, err
 		}
 	}
 	for i, sum := range sums {
@@ -30,85 +33,124 @@ func varyingColumns(a, b *output) (varying []string, sameSize bool) {
 			varying = append(varying, a.columns[i])
 		}
 	}
-	return varying, rows == 0
+	return varying, rows == 0, nil
 }
 
-// keyedRow is a row with the compared columns, as a JSON object, and its key.
-type keyedRow struct{ key, row string }
-
-// rowDiff is the difference between two outputs in some columns.
-type rowDiff struct {
-	keys      int
-	counts    map[keyedRow][2]int // in each output
-	differing map[string][]string // rows by key
-	reserved  int64
+// withSpool calls use with an empty spool.
+func (c *comparison) withSpool(use func(*spool.Spool) error) error {
+	resources := c.execution.SpillContext()
+	defer resources.Memory.Close()
+	s := spool.New(resources)
+	defer s.Close()
+	return use(s)
 }
 
-// accountingRows is the number of rows after which diffRows reserves their memory and checks for cancellation.
-const accountingRows = 1024
-
-// diffRows compares two outputs. Unless it fails, the caller must release the reserved memory.
-func (c *comparison) diffRows(before, after *output, columns, key []string) (*rowDiff, error) {
-	d := &rowDiff{counts: map[keyedRow][2]int{}, differing: map[string][]string{}}
-	keys, rows, grown := map[string]bool{}, 0, 0
-	account := func() error {
-		bytes := int64(grown)
-		d.reserved, grown = d.reserved+bytes, 0
-		return cmp.Or(context.Cause(c.ctx), c.memory.Reserve(bytes))
-	}
-	for version, o := range []*output{before, after} {
-		for row, count := range o.rows {
-			if count < 0 && before.upsert != after.upsert {
-				continue // only a retraction contains the previous row
-			}
-			projected := o.project(valuesOf(row), columns, key)
-			both, known := d.counts[projected]
-			if !known {
-				grown += len(projected.key) + len(projected.row) + 3*entryOverhead // in counts, keys and differing
-			}
-			both[version] += count
-			d.counts[projected], keys[projected.key] = both, true
-			if rows++; rows%accountingRows == 0 {
-				if err := account(); err != nil {
-					return nil, err
+// diffRows compares some columns of two outputs. It visits each distinct row once, as a JSON object with its key and its
+// count on each side. The rows are not grouped by key, which can be the same for all of them.
+func (c *comparison) diffRows(before, after *output, columns, key []string, visit func(key, row string, counts [2]int64) error) error {
+	return c.withSpool(func(byRow *spool.Spool) error {
+		for side, o := range []*output{spool.Expected: before, spool.Actual: after} {
+			if err := o.each(c.execution.Context, func(values []string, count int64) error {
+				if count < 0 && before.upsert != after.upsert {
+					return nil // only a retraction contains the previous row
 				}
+				return byRow.Add(spool.Change{Key: o.project(values, columns, key), Side: spool.Side(side), Count: count})
+			}); err != nil {
+				return err
 			}
 		}
-	}
-	if err := account(); err != nil {
-		return nil, err
-	}
-	for r, both := range d.counts {
-		if both[0] != both[1] {
-			d.differing[r.key] = append(d.differing[r.key], r.row)
-		}
-	}
-	d.keys = len(keys)
-	return d, nil
+		return byRow.Each(func(g *spool.Group) error {
+			k, row, _ := strings.Cut(g.Key, separator)
+			return visit(k, row, [2]int64{g.Rows[spool.Expected].Count(""), g.Rows[spool.Actual].Count("")})
+		})
+	})
 }
 
 // compareOutput reports the keys whose rows differ.
 func (c *comparison) compareOutput(before, after *output, columns, key []string) (*weirv1.ShadowOutput, error) {
-	diff, err := c.diffRows(before, after, columns, key)
-	if err != nil {
-		return nil, err
-	}
-	defer c.memory.Release(diff.reserved)
-	counts, differing := diff.counts, diff.differing
-	out := &weirv1.ShadowOutput{Key: key, Keys: uint64(diff.keys), DifferingKeys: uint64(len(differing))}
-	for _, k := range slices.Sorted(maps.Keys(differing))[:min(len(differing), MaxKeys)] {
-		d := &weirv1.ShadowDifference{Key: truncate(k)}
-		slices.Sort(differing[k])
-		for _, row := range differing[k] {
-			both := counts[keyedRow{k, row}]
-			d.ProductionRows, d.ShadowRows = appendSample(d.ProductionRows, row, both[0]), appendSample(d.ShadowRows, row, both[1])
+	out := &weirv1.ShadowOutput{Key: key}
+	err := c.withSpool(func(byKey *spool.Spool) error {
+		if err := c.diffRows(before, after, columns, key, func(k, row string, counts [2]int64) error {
+			if counts[spool.Expected] == counts[spool.Actual] {
+				return byKey.Add(spool.Change{Key: []byte(k)}) // only the key is counted
+			}
+			return cmp.Or(
+				byKey.Add(spool.Change{Key: []byte(k), Row: []byte(row), Side: spool.Expected, Count: counts[spool.Expected]}),
+				byKey.Add(spool.Change{Key: []byte(k), Row: []byte(row), Side: spool.Actual, Count: counts[spool.Actual]}))
+		}); err != nil {
+			return err
 		}
-		out.Differences = append(out.Differences, d)
-	}
-	return out, nil
+		return byKey.Each(func(g *spool.Group) error {
+			addKey(out, g)
+			return nil
+		})
+	})
+	keepFirstKeys(out)
+	return out, err
 }
 
-func (o *output) project(values, columns, key []string) keyedRow {
+// addKey counts a key, and lists it if its rows differ.
+func addKey(out *weirv1.ShadowOutput, g *spool.Group) {
+	out.Keys++
+	differing := maps.Collect(g.Differences)
+	if len(differing) == 0 {
+		return
+	}
+	out.DifferingKeys++
+	d := &weirv1.ShadowDifference{Key: truncate(g.Key)}
+	for _, row := range slices.Sorted(maps.Keys(differing)) {
+		counts := differing[row]
+		d.ProductionRows, d.ShadowRows = appendSample(d.ProductionRows, row, counts[spool.Expected]), appendSample(d.ShadowRows, row, counts[spool.Actual])
+	}
+	if out.Differences = append(out.Differences, d); len(out.Differences) == 2*MaxKeys {
+		keepFirstKeys(out)
+	}
+}
+
+// keepFirstKeys sorts the listed differences by key, and keeps the first MaxKeys.
+func keepFirstKeys(out *weirv1.ShadowOutput) {
+	slices.SortStableFunc(out.Differences, func(a, b *weirv1.ShadowDifference) int { return strings.Compare(a.GetKey(), b.GetKey()) })
+	out.Differences = out.Differences[:min(len(out.Differences), MaxKeys)]
+}
+
+// noise describes the keys in which a column differs from production.
+type noise struct {
+	noisy int // keys that differ in a second replay of production
+	// suspects are the keys of which more rows differ in the new version than in that replay.
+	suspects     int
+	firstSuspect string
+}
+
+func (c *comparison) measureNoise(before, after, again *output, columns, key []string) (n noise, err error) {
+	err = c.withSpool(func(byKey *spool.Spool) error {
+		for side, other := range []*output{spool.Expected: again, spool.Actual: after} {
+			if err := c.diffRows(before, other, columns, key, func(k, _ string, counts [2]int64) error {
+				if counts[spool.Expected] == counts[spool.Actual] {
+					return nil
+				}
+				return byKey.Add(spool.Change{Key: []byte(k), Side: spool.Side(side), Count: 1})
+			}); err != nil {
+				return err
+			}
+		}
+		return byKey.Each(func(g *spool.Group) error {
+			byChance := g.Rows[spool.Expected].Count("")
+			if byChance > 0 {
+				n.noisy++
+			}
+			if g.Rows[spool.Actual].Count("") > byChance {
+				if n.suspects++; n.suspects == 1 || g.Key < n.firstSuspect {
+					n.firstSuspect = g.Key
+				}
+			}
+			return nil
+		})
+	})
+	return n, err
+}
+
+// project returns the values of the key, a separator, and the compared columns as a JSON object.
+func (o *output) project(values, columns, key []string) []byte {
 	var k, row []byte
 	for _, name := range key {
 		k = append(append(k, ','), values[slices.Index(o.columns, name)]...)
@@ -124,10 +166,10 @@ func (o *output) project(values, columns, key []string) keyedRow {
 		}
 		row = append(append(jsonformat.AppendString(row, []byte(name)), ':'), value...)
 	}
-	return keyedRow{string(k[1:]), string(append(row, '}'))}
+	return slices.Concat(k[1:], []byte(separator), row, []byte{'}'})
 }
 
-func appendSample(samples []string, row string, count int) []string {
+func appendSample(samples []string, row string, count int64) []string {
 	if count == 0 || len(samples) == MaxRowsPerKey {
 		return samples
 	}

@@ -3,10 +3,8 @@ package shadow
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 
-	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/migrate"
@@ -77,13 +75,8 @@ func (c *cut) checkpoint() source.StoredCheckpoint {
 
 // deleteSavepoints deletes the temporary savepoints of the runs that have ended.
 func (s *Service) deleteSavepoints(ctx context.Context, ended func(id string) bool) {
-	for sp := range s.options.Pipelines.Catalog().Savepoints() {
-		if id, temporary := savepoints.ShadowRun(sp.Label); !temporary || !ended(id) {
-			continue
-		}
-		_, err := s.options.Savepoints.Delete(ctx, &weirv1.DeleteSavepointRequest{Namespace: sp.Namespace, Id: sp.ID})
-		if err != nil && !errors.Is(err, catalog.ErrNotFound) && ctx.Err() == nil {
-			s.options.Log.Warn("failed to delete the savepoint that was taken for a shadow run; retrying", "savepoint", sp.ID, "error", err)
-		}
-	}
+	s.options.Savepoints.DeleteTemporary(ctx, func(sp *catalog.Savepoint) bool {
+		id, ofRun := savepoints.ShadowRun(sp.Label)
+		return ofRun && ended(id)
+	})
 }

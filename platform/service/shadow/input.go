@@ -122,6 +122,6 @@ func (p *replay) sourceContext(job runtime.Job, o *jobgraph.Operator, until *cut
 	return &operator.Context{
 		Identity: operator.Identity{Pipeline: job.Pipeline, PipelineUID: job.PipelineUID, Born: job.Born, Operator: o.ID, Parallelism: 1, Attempt: job.Attempt},
 		Config:   encoded, Outputs: outputs, Output: p.direct.Source(o.ID), Log: discardLog, Clock: p.clock.Load,
-		Wake: func() {}, Fail: p.run.cancel, Lifetime: p.run.ctx, Meter: &operator.Meter{}, Memory: p.run.memory,
+		Wake: func() {}, Fail: p.run.Cancel, Lifetime: p.run.Context, Meter: &operator.Meter{}, Memory: p.run.Account,
 	}, err
 }

@@ -1,22 +1,23 @@
 package shadow
 
 import (
+	"context"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
+	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/support/spill"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/element"
-	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
+	"github.com/weirstream/weir/platform/service/spool"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -36,11 +37,15 @@ type output struct {
 	upsert  bool     // a row replaces the one with the same key
 	// destination identifies the connector and options of a sink.
 	destination string
-	// rows counts the insertions minus the retractions of each row. With upserts, it contains the last row of each key,
-	// or only the key with a count of -1 if the key was deleted.
-	rows map[string]int
-	last map[string]string // rows by key, with upserts
+
+	// changes receives the rows during the replay, and fold moves their net effect to rows.
+	changes *spool.Spool
+	// rows counts the insertions minus the retractions of each row, in a file. With upserts, it contains the last row of
+	// each key, or only the key with a count of -1 if the key was deleted. It is nil in an output that was never opened.
+	rows *spill.Buffer
 }
+
+var countedRowSchema = schema.MustParse("row:binary,count:int64")
 
 // outputName returns the name under which an operator's input is compared, or an empty string.
 func outputName(o *jobgraph.Operator) string {
@@ -61,7 +66,7 @@ func outputsOf(g *jobgraph.Graph) map[string]*output {
 		if name == "" {
 			continue
 		}
-		out := &output{rows: map[string]int{}, last: map[string]string{}}
+		out := &output{}
 		if outputs[name] = out; name == deadLetters {
 			out.columns, out.key = []string{"key", "reason", "value"}, []string{"key"}
 			continue
@@ -101,92 +106,63 @@ func containsAll(columns, names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(columns, name) })
 }
 
-// add records a change, and returns by how many bytes the output has grown.
-func (o *output) add(key, row string, count int) (grown int64) {
-	if previous, ok := o.last[key]; ok {
-		delete(o.rows, previous)
-		grown -= int64(len(previous) + entryOverhead)
-	} else if o.upsert {
-		grown += int64(len(key) + entryOverhead)
-	}
+// open prepares the output for a replay. The caller must close it.
+func (o *output) open(ctx *operator.Context) {
+	o.changes, o.rows = spool.New(ctx), spill.NewBuffer(ctx, countedRowSchema)
+}
+
+func (o *output) close() {
+	o.changes.Close()
+	o.rows.Close()
+}
+
+// add records a change. The key is used only with upserts.
+func (o *output) add(key, row []byte, count int64) error {
 	if o.upsert {
-		o.last[key] = row
+		return o.changes.Add(spool.Change{Key: key, Row: row, Effect: spool.Replaces, Count: count})
 	}
-	before := o.rows[row]
-	switch o.rows[row] = before + count; {
-	case before == 0:
-		grown += int64(len(row) + entryOverhead)
-	case before+count == 0:
-		delete(o.rows, row)
-		grown -= int64(len(row) + entryOverhead)
-	}
-	return grown
+	return o.changes.Add(spool.Change{Key: row, Count: count}) // the row is its own key, so that all groups are small
 }
 
-// collector replaces a sink or a view.
-type collector struct {
-	operator.Stateless
-	replay  *replay
-	output  *output // nil if the rows are not compared
-	encoder *jsonformat.Encoder
-	columns []int // of the input, by column of the output
-	inKey   []bool
-}
-
-// Open implements operator.Operator.
-func (c *collector) Open(ctx *operator.Context) error {
-	_, o, _ := c.replay.plan.Graph.Operator(ctx.Operator)
-	if c.output = c.replay.outputs[outputName(o)]; c.output == nil {
+// fold computes the rows after the last change. They are written to a file, to leave the memory to the next replay.
+func (o *output) fold() error {
+	if err := o.rows.Spill(); err != nil {
+		return err
+	}
+	counted := frame.NewBuilder(countedRowSchema)
+	err := o.changes.Each(func(g *spool.Group) error {
+		for row, count := range g.Rows[spool.Expected].All {
+			if !o.upsert {
+				row = g.Key
+			}
+			counted.Reset()
+			counted.Column(0).AppendBytes([]byte(row))
+			counted.Column(1).AppendInt64(count)
+			if err := o.rows.Append(counted.Columns(), []int32{0}); err != nil {
+				return err
+			}
+		}
 		return nil
+	})
+	if err != nil {
+		return err
 	}
-	c.encoder = jsonformat.NewEncoder(ctx.Inputs[0]).KeepNonFinite()
-	for _, name := range c.output.columns {
-		c.columns, c.inKey = append(c.columns, ctx.Inputs[0].Index(name)), append(c.inKey, slices.Contains(c.output.key, name))
+	return o.rows.Flush()
+}
+
+// each visits the values and the count of each folded row, until ctx is canceled.
+func (o *output) each(ctx context.Context, visit func(values []string, count int64) error) error {
+	for block := 0; o.rows != nil && block < o.rows.Blocks(); block++ {
+		if err := o.rows.Visit(block, func(b *batch.Batch) error {
+			for i := range b.Len() {
+				if err := visit(strings.Split(string(b.Columns[0].BytesAt(i)), separator), b.Columns[1].IntAt(i)); err != nil {
+					return err
+				}
+			}
+			return context.Cause(ctx)
+		}); err != nil {
+			return err
+		}
 	}
 	return nil
 }
-
-// Process implements operator.Operator.
-func (c *collector) Process(_ int, b *batch.Batch) error {
-	defer b.Release()
-	if c.output == nil || c.replay.muted {
-		return nil
-	}
-	var key, row []byte
-	var grown int64
-	for i := range b.Len() {
-		key, row = key[:0], row[:0]
-		count := 1
-		if batch.TakesBack(b.Kind(b.Row(i))) {
-			count = -1
-		}
-		for n, column := range c.columns {
-			start := len(row)
-			if count > 0 || !c.output.upsert || c.inKey[n] {
-				row = c.appendValue(row, b, column, b.Row(i))
-			}
-			if row = append(row, separator...); c.inKey[n] && c.output.upsert {
-				key = append(key, row[start:]...)
-			}
-		}
-		grown += c.output.add(string(key), string(row), count)
-	}
-	if grown < 0 {
-		c.replay.run.memory.Release(-grown)
-		return nil
-	}
-	return c.replay.run.memory.Reserve(grown)
-}
-
-// appendValue appends a value as JSON. Bytes that are valid UTF-8 are written as a string, so that users can read them.
-func (c *collector) appendValue(dst []byte, b *batch.Batch, column, row int) []byte {
-	if v := &b.Columns[column]; v.Type.Kind == schema.Binary && !v.Null(row) && utf8.Valid(v.BytesAt(row)) {
-		return jsonformat.AppendString(dst, v.BytesAt(row))
-	}
-	return c.encoder.AppendValue(dst, b.Columns, column, row)
-}
-
-// Watermark implements operator.Operator.
-func (*collector) Watermark(int, element.Watermark) error { return nil }
-
-func valuesOf(row string) []string { return strings.Split(row, separator) }

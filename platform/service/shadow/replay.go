@@ -44,21 +44,45 @@ type replay struct {
 	unanswered map[answerlog.Call]string // the targets of calls
 }
 
-// replay runs a version. It also returns the partial result of a version that fails.
-func (r *execution) replay(plan *deploy.ShadowPlan) (_ *replay, err error) {
+// replay runs a version. It also returns the partial result of a version that fails. The caller must close the result.
+func (r *execution) replay(plan *deploy.ShadowPlan) (*replay, error) {
 	p := &replay{run: r, plan: plan, outputs: outputsOf(plan.Graph), muted: plan.Backfill, ended: map[string]bool{}, unanswered: map[answerlog.Call]string{}}
+	for _, o := range p.outputs {
+		o.open(r.SpillContext())
+	}
 	p.clock.Store(r.fork.Created)
+	if err := p.execute(); err != nil {
+		return p, err
+	}
+	for _, o := range p.outputs {
+		if err := o.fold(); err != nil {
+			return p, err
+		}
+	}
+	return p, nil
+}
+
+// close deletes the outputs.
+func (p *replay) close() {
+	for _, o := range p.outputs {
+		o.close()
+	}
+}
+
+// execute feeds the job with the input, and releases its state.
+func (p *replay) execute() (err error) {
+	r, plan := p.run, p.plan
 	job := runtime.Job{Pipeline: r.Fork.Namespace + "/" + r.Fork.Pipeline, PipelineUID: r.UID, Born: r.Born, Attempt: 1}
-	p.direct, err = runtime.NewDirect(r.ctx, job, plan.Graph, runtime.Services{
+	p.direct, err = runtime.NewDirect(r.Context, job, plan.Graph, runtime.Services{
 		Log: discardLog, Clock: func() time.Time { return time.UnixMicro(p.clock.Load()) },
-		NewOperator: p.newOperator, NewState: p.newState, Items: p.items, Memory: r.memory, SpillDir: r.worker.SpillDir,
+		NewOperator: p.newOperator, NewState: p.newState, Items: p.items, Memory: r.Account, SpillDir: r.worker.SpillDir,
 	})
 	if err != nil {
-		return p, err
+		return err
 	}
 	defer func() { err = errors.Join(err, p.direct.Close()) }()
 	if err := p.direct.Resume(); err != nil {
-		return p, err
+		return err
 	}
 	var positions map[string][]snapshot.Item
 	if plan.Backfill {
@@ -67,19 +91,19 @@ func (r *execution) replay(plan *deploy.ShadowPlan) (_ *replay, err error) {
 		positions, err = p.forkPositions()
 	}
 	if err != nil {
-		return p, err
+		return err
 	}
 	p.muted = false
 	if err := p.loadRecorded(); err != nil {
-		return p, err
+		return err
 	}
 	if _, err := p.read(job, positions, r.end); err != nil {
-		return p, err
+		return err
 	}
 	if err := p.emitRecorded(math.MaxInt64); err != nil {
-		return p, err
+		return err
 	}
-	return p, p.advance(r.end.Created)
+	return p.advance(r.end.Created)
 }
 
 var discardLog = slog.New(slog.DiscardHandler)
@@ -107,7 +131,7 @@ func (p *replay) answer(_ context.Context, call answerlog.Call, target string, a
 		return false, nil
 	}
 	p.unanswered[call] = truncate(target)
-	return false, p.run.memory.Reserve(int64(len(call) + len(target) + entryOverhead))
+	return false, p.run.Account.Reserve(int64(len(call) + len(target) + entryOverhead))
 }
 
 // restores reports whether an operator starts from the fork's state.
@@ -121,7 +145,7 @@ func (p *replay) newState(o *jobgraph.Operator, groups runtime.Groups) (state.Ba
 		return nil, err
 	}
 	r, all := p.run, snapshot.Groups{First: uint16(groups.First), Last: uint16(groups.Last)}
-	options := state.Options{Descriptors: descriptors, Memory: r.memory}
+	options := state.Options{Descriptors: descriptors, Memory: r.Account}
 	if !p.restores(o) {
 		return r.worker.NewState(o.Backend, options)
 	}
@@ -131,7 +155,7 @@ func (p *replay) newState(o *jobgraph.Operator, groups runtime.Groups) (state.Ba
 		return nil, err
 	}
 	backend.Advance(p.clock.Load())
-	if err := migrate.Restore(r.ctx, r.worker.Blobs, r.fork.manifest, o, all, backend); err != nil {
+	if err := migrate.Restore(r.Context, r.worker.Blobs, r.fork.manifest, o, all, backend); err != nil {
 		return nil, errors.Join(err, backend.Close())
 	}
 	return backend, nil
@@ -156,7 +180,7 @@ func (p *replay) forkItems(id string) (items []snapshot.Item, err error) {
 			if ref.Kind == snapshot.KindCompaction {
 				continue
 			}
-			item, err := snapshot.OpenItem(p.run.ctx, p.run.worker.Blobs, ref)
+			item, err := snapshot.OpenItem(p.run.Context, p.run.worker.Blobs, ref)
 			if err != nil {
 				return nil, fmt.Errorf("cannot read %s %s of operator %s: %w", ref.Kind, ref.Key, id, err)
 			}

@@ -118,8 +118,14 @@ func (r *run) complete() {
 	}
 	reportError(result, err, r.service.options.Redact)
 	r.release()
+	r.finish(result)
+}
+
+// finish publishes the last report, and admits the next run of the pipeline.
+func (r *run) finish(result *weirv1.ShadowRun) {
 	r.update(func(*weirv1.ShadowRun) {
 		r.report = result
+		r.service.admission.Leave(r.pipeline.UID)
 		close(r.done)
 	})
 }

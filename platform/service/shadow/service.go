@@ -10,7 +10,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -28,6 +27,7 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/service/workerjob"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -37,9 +37,6 @@ const (
 	MaxDuration = time.Hour
 	// MaxCompareTime limits the time that all replays of a run take.
 	MaxCompareTime = 30 * time.Minute
-	// MaxRunning and MaxRunningTotal limit the active runs per namespace and in total. A pipeline can have one.
-	MaxRunning      = 2
-	MaxRunningTotal = 8
 	// MaxReports and MaxReportsTotal limit the runs that are retained per pipeline and in total.
 	MaxReports      = 10
 	MaxReportsTotal = 100
@@ -60,7 +57,6 @@ type Options struct {
 	MemoryLimit int64
 	// Redact removes secrets from an error message.
 	Redact func(string) string
-	Log    *slog.Logger
 	// Wait waits for input. The default is backoff.Sleep.
 	Wait func(context.Context, time.Duration) bool
 }
@@ -69,8 +65,9 @@ type Options struct {
 type Service struct {
 	options Options
 
-	mu   sync.Mutex // guards runs and their reports
-	runs []*run     // oldest first
+	mu        sync.Mutex          // guards runs and their reports
+	runs      []*run              // oldest first
+	admission workerjob.Admission // changed under mu, so that it contains exactly the active runs
 }
 
 // New returns the service.
@@ -99,7 +96,7 @@ func (s *Service) Start(ctx context.Context, request *weirv1.StartShadowRunReque
 	}
 	if err := panics.Catch(func() error { return r.prepare(ctx) }); err != nil {
 		r.release()
-		close(r.done)
+		r.finish(s.reportOf(r))
 		s.forget(func(other *run) bool { return other == r })
 		return nil, fmt.Errorf("cannot start a shadow run of pipeline %s: %w", p.Name, err)
 	}
@@ -111,22 +108,20 @@ func (s *Service) Start(ctx context.Context, request *weirv1.StartShadowRunReque
 func (s *Service) admit(r *run) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var total, inNamespace, reports int
-	for _, other := range s.runs {
-		switch same := other.pipeline.UID == r.pipeline.UID; {
-		case other.active() && same:
-			return problem.Hint(problem.Refuse(catalog.ErrConflict, "pipeline %s already has an active shadow run (%s)", r.pipeline.Name, other.id),
-				"wait until it ends, or run weir pipeline shadow %s --cancel", r.pipeline.Name)
-		case same:
-			reports++
-		case other.active():
-			if total++; other.pipeline.Namespace == r.pipeline.Namespace {
-				inNamespace++
-			}
-		}
+	switch err := s.admission.Admit(r.pipeline); {
+	case errors.Is(err, workerjob.ErrPipelineBusy):
+		active := slices.IndexFunc(s.runs, func(other *run) bool { return other.pipeline.UID == r.pipeline.UID && other.active() })
+		return problem.Hint(problem.Refuse(catalog.ErrConflict, "pipeline %s already has an active shadow run (%s)", r.pipeline.Name, s.runs[active].id),
+			"wait until it ends, or run weir pipeline shadow %s --cancel", r.pipeline.Name)
+	case err != nil:
+		return problem.Hint(problem.Refuse(catalog.ErrLimit, "too many shadow runs are active (the limits are %d per namespace and %d in total)", workerjob.MaxRunning, workerjob.MaxRunningTotal),
+			"retry after another shadow run has finished")
 	}
-	if inNamespace >= MaxRunning || total >= MaxRunningTotal {
-		return problem.Hint(problem.Refuse(catalog.ErrLimit, "too many shadow runs are active (the limits are %d per namespace and %d in total)", MaxRunning, MaxRunningTotal), "retry after another shadow run has finished")
+	reports := 0
+	for _, other := range s.runs {
+		if other.pipeline.UID == r.pipeline.UID {
+			reports++
+		}
 	}
 	if reports >= MaxReports || len(s.runs) >= MaxReportsTotal {
 		oldest := slices.IndexFunc(s.runs, func(other *run) bool {

@@ -1,28 +1,21 @@
 package shadow
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/memory"
-	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 	"github.com/weirstream/weir/platform/engine/operator/support/quota"
-	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
-	"github.com/weirstream/weir/platform/store/blob"
-	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/platform/service/workerjob"
 	"github.com/weirstream/weir/raftmeta/catalog"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // Job is the replays and the comparison of a run.
@@ -50,28 +43,18 @@ type Result struct {
 
 // Worker executes jobs.
 type Worker struct {
-	Blobs      blob.Store
-	Modules    udf.Modules
-	Quotas     *quota.Accounts
-	OpenSource func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
-	NewState   func(jobgraph.Backend, state.Options) (state.Backend, error)
-	// Memory is the account of the process, and MemoryLimit is the limit of each job.
-	Memory      *memory.Account
-	MemoryLimit int64
-	SpillDir    string
+	workerjob.Runner
+	Modules udf.Modules
+	Quotas  *quota.Accounts
 	// Secret provides the secrets in the configurations of functions.
 	Secret func(ctx context.Context, namespace, name string) (string, error)
-	// Redact removes secrets from an error message.
-	Redact func(string) string
 }
 
 // execution is a running job.
 type execution struct {
 	*Job
+	*workerjob.Execution
 	worker    *Worker
-	ctx       context.Context
-	cancel    context.CancelCauseFunc
-	memory    *memory.Account
 	fork, end *cut
 	awaited   []answerlog.Call
 }
@@ -79,17 +62,11 @@ type execution struct {
 // Execute runs a job. The report contains any error.
 func (w *Worker) Execute(ctx context.Context, job *Job) *Result {
 	r, report := &execution{Job: job, worker: w}, proto.CloneOf(job.Report)
-	r.ctx, r.cancel = context.WithCancelCause(ctx)
-	defer r.cancel(nil)
-	namespace := w.Memory.Namespace(job.Fork.Namespace)
-	namespace.SetLimits(job.Limits)
-	r.memory = namespace.Child(memory.Query, "replays of shadow run "+job.ID, w.MemoryLimit)
-	defer r.memory.Close()
-	r.memory.OnAbort(r.cancel)
-	if err := panics.Catch(func() error { return r.compare(report) }); err != nil {
-		reportError(report, cmp.Or(context.Cause(r.ctx), err), w.Redact)
-	}
-	if r.awaited != nil {
+	err := w.Run(ctx, job.Fork.Namespace, job.Limits, "replays of shadow run "+job.ID, func(running *workerjob.Execution) error {
+		r.Execution = running
+		return r.compare(report)
+	})
+	if reportError(report, err, w.Redact); r.awaited != nil {
 		return &Result{Awaited: r.awaited}
 	}
 	return &Result{Report: report}
@@ -100,11 +77,11 @@ func (r *execution) load() (err error) {
 	for _, answer := range r.Answers {
 		size += len(answer) + entryOverhead
 	}
-	if err = r.memory.Reserve(int64(size)); err == nil {
-		r.fork, err = loadCut(r.ctx, r.worker.Blobs, r.Fork)
+	if err = r.Account.Reserve(int64(size)); err == nil {
+		r.fork, err = loadCut(r.Context, r.worker.Blobs, r.Fork)
 	}
 	if err == nil {
-		r.end, err = loadCut(r.ctx, r.worker.Blobs, r.End)
+		r.end, err = loadCut(r.Context, r.worker.Blobs, r.End)
 	}
 	return err
 }
@@ -116,6 +93,7 @@ func (r *execution) compare(result *weirv1.ShadowRun) error {
 	}
 	deployed := &deploy.ShadowPlan{Graph: r.fork.graph}
 	production, err := r.replay(deployed)
+	defer production.close()
 	if err != nil {
 		return fmt.Errorf("cannot replay the input through the deployed version: %w", err)
 	}
@@ -125,7 +103,8 @@ func (r *execution) compare(result *weirv1.ShadowRun) error {
 		return nil
 	}
 	shadow, err := r.replay(r.Plan)
-	c := &comparison{ctx: r.ctx, memory: r.memory, request: r.Request, report: result}
+	defer shadow.close()
+	c := &comparison{execution: r.Execution, request: r.Request, report: result}
 	c.addCalls(production.unanswered, shadow.unanswered)
 	if err != nil {
 		return fmt.Errorf("the new version failed: %w", err)
@@ -136,6 +115,7 @@ func (r *execution) compare(result *weirv1.ShadowRun) error {
 	if c.differingKeys > 0 {
 		// Differences between two replays of the same version are not caused by the change.
 		control, err := r.replay(deployed)
+		defer control.close()
 		if err != nil {
 			return fmt.Errorf("cannot replay the input through the deployed version: %w", err)
 		}

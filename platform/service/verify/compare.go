@@ -12,6 +12,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/service/spool"
 )
 
 const (
@@ -32,7 +33,7 @@ var tolerances = map[schema.Kind]float64{schema.Float64: 1e-9, schema.Float32: 1
 // comparison classifies the keys of one result.
 type comparison struct {
 	*Outcome
-	spool        *spool
+	spool        *packedSpool
 	storage      []database.Storage // by column
 	rounded      bool               // tolerances apply
 	repairs      bool
@@ -54,27 +55,24 @@ type surplus struct {
 	count  int64
 }
 
-func (c *comparison) add(g *group) error {
-	var net bag
-	for row, count := range g.rows[expected].all {
+func (c *comparison) add(g *spool.Group) error {
+	for _, count := range g.Rows[expected].All {
 		if count < 0 {
 			return errUnmatchedRetraction
 		}
 		c.Report.ExpectedRows += uint64(count)
-		net.add(row, count)
 	}
-	c.Report.ActualRows += uint64(g.unreadable)
-	for row, count := range g.rows[actual].all {
+	c.Report.ActualRows += uint64(g.Unreadable)
+	for _, count := range g.Rows[actual].All {
 		c.Report.ActualRows += uint64(count)
-		net.add(row, -count)
 	}
 	var only [2][]surplus
-	for row, count := range net.all {
+	for row, counts := range g.Differences {
 		values, err := c.spool.rows.values(row)
 		if err != nil {
 			return err
 		}
-		if count > 0 {
+		if count := counts[expected] - counts[actual]; count > 0 {
 			only[expected] = append(only[expected], surplus{row, values, count})
 		} else {
 			only[actual] = append(only[actual], surplus{row, values, -count})
@@ -83,7 +81,7 @@ func (c *comparison) add(g *group) error {
 	if c.rounded {
 		only = withoutPairs(only, c.equal)
 	}
-	if len(only[expected])+len(only[actual]) == 0 && g.unreadable == 0 {
+	if len(only[expected])+len(only[actual]) == 0 && g.Unreadable == 0 {
 		return nil
 	}
 	return c.addDifference(g, only)
@@ -122,7 +120,7 @@ func withoutPairs(only [2][]surplus, match func(column int, want, got string) bo
 }
 
 // doubtAbout returns why the rows of a key may be correct although they differ, or an empty string.
-func (c *comparison) doubtAbout(g *group, only [2][]surplus) (doubt string) {
+func (c *comparison) doubtAbout(g *spool.Group, only [2][]surplus) (doubt string) {
 	for _, row := range only[expected] {
 		for column, value := range row.values {
 			if c.storage[column].Preserves(value) {
@@ -139,17 +137,17 @@ func (c *comparison) doubtAbout(g *group, only [2][]surplus) (doubt string) {
 		return c.equal(column, want, got) || !c.storage[column].Preserves(want)
 	})
 	switch {
-	case g.ambiguous:
+	case g.Ambiguous:
 		return dependsOn(registry.LastRowOfKey)
 	case c.rounded && len(only[expected]) > maxPairedRows:
 		return dependsOn(registry.Rounding)
-	case len(rest[expected])+len(rest[actual]) == 0, g.unreadable > 0, len(only[expected]) > 1:
+	case len(rest[expected])+len(rest[actual]) == 0, g.Unreadable > 0, len(only[expected]) > 1:
 		return doubt
 	}
 	return ""
 }
 
-func (c *comparison) addDifference(g *group, only [2][]surplus) error {
+func (c *comparison) addDifference(g *spool.Group, only [2][]surplus) error {
 	list := &c.proven
 	switch doubt := cmp.Or(c.doubt, c.doubtAbout(g, only)); {
 	case doubt != "":
@@ -158,21 +156,21 @@ func (c *comparison) addDifference(g *group, only [2][]surplus) error {
 	case len(only[expected]) == 0:
 		c.extraKeys++
 		list = &c.extra
-		if c.repairs && c.deletesExtra && len(only[actual]) > 0 && !g.isExpected() {
-			c.deletes.add(Correction{Key: []byte(g.key), Row: []byte(only[actual][0].packed), Extra: true, Loose: c.hasLooseKey()})
+		if c.repairs && c.deletesExtra && len(only[actual]) > 0 && g.Rows[expected].Len() == 0 {
+			c.deletes.add(Correction{Key: []byte(g.Key), Row: []byte(only[actual][0].packed), Extra: true, Loose: c.hasLooseKey()})
 		}
 	default:
 		c.Report.DifferingKeys++
 		if c.repairs {
-			c.writes.add(Correction{Key: []byte(g.key), Row: []byte(only[expected][0].packed), Missing: len(only[actual]) == 0 && g.unreadable == 0})
+			c.writes.add(Correction{Key: []byte(g.Key), Row: []byte(only[expected][0].packed), Missing: len(only[actual]) == 0 && g.Unreadable == 0})
 		}
 	}
 	if len(*list) == MaxDifferences {
 		return nil
 	}
-	key, err := c.spool.key.values(g.key)
+	key, err := c.spool.key.values(g.Key)
 	d := &weirv1.KeyDifference{Key: c.spool.key.show(key), ExpectedRows: c.show(only[expected]), ActualRows: c.show(only[actual])}
-	if g.unreadable > 0 {
+	if g.Unreadable > 0 {
 		d.ActualRows = append(d.ActualRows, "a row that does not fit the declared column types")
 	}
 	*list = append(*list, d)

@@ -59,11 +59,3 @@ func (c *comparison) hasLooseKey() bool {
 		return s != (database.Storage{}) && !exactInteger
 	})
 }
-
-// isExpected reports whether the query produces the group's key.
-func (g *group) isExpected() bool {
-	for range g.rows[expected].all {
-		return true
-	}
-	return false
-}

@@ -24,9 +24,9 @@ type recomputation struct {
 	streams map[physical.Port]stream
 	roots   []*physical.Node
 	gates   []*gate // producers first
-	spools  []*spool
+	spools  []*packedSpool
 	// ties contains the inputs of operators whose result is undefined if a key has several rows.
-	ties []*spool
+	ties []*packedSpool
 
 	origins   map[partition]int64
 	origin    int64 // of the batch that a source is emitting
@@ -41,7 +41,7 @@ type stream struct {
 }
 
 // build adds the operators that compute a result, and passes their output to a spool.
-func (r *recomputation) build(result *physical.Node, into *spool) {
+func (r *recomputation) build(result *physical.Node, into *packedSpool) {
 	r.place(jobgraph.Operator{ID: "verify.rejected", Outputs: []string{deadletter.Schema.String()}})
 	for _, n := range upstream(result) {
 		if n == result {
@@ -120,8 +120,8 @@ func (r *recomputation) columnsOf(s stream) *schema.Schema {
 	return schema.MustParse(r.stage.Operators[s.Operator].Outputs[s.Output])
 }
 
-func (r *recomputation) spoolFor(in stream, key []string, upserts bool) *spool {
-	s := newSpool(r.spillContext(), r.columnsOf(in), key, upserts)
+func (r *recomputation) spoolFor(in stream, key []string, upserts bool) *packedSpool {
+	s := newSpool(r.SpillContext(), r.columnsOf(in), key, upserts)
 	r.spools = append(r.spools, s)
 	return s
 }
@@ -146,7 +146,7 @@ func (r *recomputation) findTies(n *physical.Node, in stream, key []string, upse
 	r.collect(in, s, r.keepsOrder(n))
 }
 
-func (r *recomputation) collect(in stream, into *spool, ordered bool) {
+func (r *recomputation) collect(in stream, into *packedSpool, ordered bool) {
 	r.attach(in, &consumer{consume: func(b *batch.Batch) error {
 		if ordered {
 			return into.add(b, expected, r.origin)

@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/service/spool"
 )
 
 var errUnmatchedRetraction = errors.New("the input retracts a row that it does not contain, so its current rows are undefined")
@@ -23,7 +24,7 @@ func (*consumer) Watermark(int, element.Watermark) error { return nil }
 // fold is an operator that turns a changelog into its current rows, which it emits at the end of the input.
 type fold struct {
 	operator.Stateless
-	spool *spool
+	spool *packedSpool
 	out   *batch.Builder
 	ended *element.Watermark
 }
@@ -42,8 +43,8 @@ func (f *fold) Watermark(_ int, w element.Watermark) error {
 }
 
 func (f *fold) EndOfInput(int) error {
-	err := f.spool.each(func(g *group) error {
-		for row, count := range g.rows[expected].all {
+	err := f.spool.Each(func(g *spool.Group) error {
+		for row, count := range g.Rows[expected].All {
 			if count < 0 {
 				return errUnmatchedRetraction
 			}

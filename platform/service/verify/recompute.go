@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
+	"github.com/weirstream/weir/platform/service/spool"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -29,11 +30,11 @@ var discardLog = slog.New(slog.DiscardHandler)
 
 // recompute adds the expected rows of a result to a spool, and returns the number of rows that it could not compute.
 // It can add a doubt to the target.
-func (e *execution) recompute(t *Target, into *spool) (rejected int, err error) {
+func (e *execution) recompute(t *Target, into *packedSpool) (rejected int, err error) {
 	r := &recomputation{execution: e, target: t, added: map[string]operator.Operator{}, streams: map[physical.Port]stream{}, origins: map[partition]int64{}}
 	defer func() {
 		for _, s := range r.spools {
-			s.records.Close()
+			s.Close()
 		}
 	}()
 	r.build(e.plan.Node(t.Operator), into)
@@ -41,8 +42,8 @@ func (e *execution) recompute(t *Target, into *spool) (rejected int, err error) 
 		return 0, err
 	}
 	for _, s := range r.ties {
-		if err := s.each(func(g *group) error {
-			if rows := &g.rows[expected]; g.ambiguous || len(rows.others) > 1 || len(rows.others) == 1 && rows.count != 0 {
+		if err := s.Each(func(g *spool.Group) error {
+			if g.Ambiguous || g.Rows[expected].Len() > 1 {
 				t.doubt(dependsOn(registry.ArrivalOrder))
 			}
 			return nil
@@ -57,8 +58,8 @@ func (r *recomputation) run() (err error) {
 	job := runtime.Job{Pipeline: r.job.Namespace + "/" + r.job.Name, PipelineUID: r.job.UID, Born: r.job.Born, Attempt: 1, Ephemeral: true}
 	g := *r.job.Graph
 	g.Stages, g.Edges = []jobgraph.Stage{r.stage}, nil
-	direct, err := runtime.NewDirect(r.ctx, job, &g, runtime.Services{
-		Log: discardLog, Clock: func() time.Time { return time.UnixMicro(r.clock()) }, Memory: r.memory, SpillDir: r.SpillDir,
+	direct, err := runtime.NewDirect(r.Context, job, &g, runtime.Services{
+		Log: discardLog, Clock: func() time.Time { return time.UnixMicro(r.clock()) }, Memory: r.Account, SpillDir: r.SpillDir,
 		NewOperator: r.newOperator, NewState: r.newState,
 		Items: func(*jobgraph.Operator, int, int) ([]snapshot.Item, uint64, error) { return nil, 0, nil },
 	})
@@ -106,7 +107,7 @@ func (r *recomputation) newState(o *jobgraph.Operator, _ runtime.Groups) (state.
 	if err != nil {
 		return nil, err
 	}
-	return r.NewState(o.Backend, state.Options{Descriptors: descriptors, Memory: r.memory})
+	return r.NewState(o.Backend, state.Options{Descriptors: descriptors, Memory: r.Account})
 }
 
 // read feeds the job with the input up to the checkpoint.
@@ -166,7 +167,7 @@ func (r *recomputation) openSource(s *source.Operator, job runtime.Job, o *jobgr
 	return s.Open(&operator.Context{
 		Identity: operator.Identity{Pipeline: job.Pipeline, PipelineUID: job.PipelineUID, Born: job.Born, Operator: o.ID, Parallelism: 1, Attempt: job.Attempt},
 		Config:   bounded.Config, Outputs: outputs, Output: tracker, Log: discardLog, Clock: r.clock,
-		Wake: func() {}, Fail: r.cancel, Lifetime: r.ctx, Meter: &operator.Meter{}, Memory: r.memory,
+		Wake: func() {}, Fail: r.Cancel, Lifetime: r.Context, Meter: &operator.Meter{}, Memory: r.Account,
 	})
 }
 

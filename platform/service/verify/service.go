@@ -10,10 +10,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -25,15 +23,13 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/service/workerjob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // Limits of verifications.
 const (
-	// MaxRunning and MaxRunningTotal limit the runs per namespace and in total. A pipeline can have one.
-	MaxRunning      = 2
-	MaxRunningTotal = 8
 	// MaxDuration limits a run.
 	MaxDuration = 6 * time.Hour
 	// MaxSnapshotHold and MaxRepairHold limit the delay of a checkpoint while snapshots are opened, and while a sink is repaired.
@@ -65,10 +61,8 @@ type Service struct {
 	Completeness *completeness.Service
 	// Dispatch calls Worker.Execute on a worker.
 	Dispatch func(ctx context.Context, job *Job, release func()) ([]*Outcome, error)
-	Log      *slog.Logger
 
-	mu      sync.Mutex
-	running []*catalog.Pipeline
+	admission workerjob.Admission
 }
 
 // Verify compares the results of a pipeline.
@@ -119,51 +113,28 @@ func (s *Service) execute(ctx context.Context, namespace, name string, results [
 }
 
 func (s *Service) admit(p *catalog.Pipeline) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	inNamespace := 0
-	for _, other := range s.running {
-		if other.UID == p.UID {
-			return problem.Hint(problem.Refuse(catalog.ErrConflict, "pipeline %s is already being verified", p.Name), "retry when that verification has finished")
-		}
-		if other.Namespace == p.Namespace {
-			inNamespace++
-		}
-	}
-	if inNamespace >= MaxRunning || len(s.running) >= MaxRunningTotal {
-		return problem.Hint(problem.Refuse(catalog.ErrLimit, "too many verifications are running (the limits are %d per namespace and %d in total)", MaxRunning, MaxRunningTotal),
+	switch err := s.admission.Admit(p); {
+	case errors.Is(err, workerjob.ErrPipelineBusy):
+		return problem.Hint(problem.Refuse(catalog.ErrConflict, "pipeline %s is already being verified", p.Name), "retry when that verification has finished")
+	case err != nil:
+		return problem.Hint(problem.Refuse(catalog.ErrLimit, "too many verifications are running (the limits are %d per namespace and %d in total)", workerjob.MaxRunning, workerjob.MaxRunningTotal),
 			"retry when another verification has finished")
 	}
-	s.running = append(s.running, p)
 	return nil
 }
 
 func (s *Service) leave(ctx context.Context, p *catalog.Pipeline) {
-	s.mu.Lock()
-	s.running = slices.DeleteFunc(s.running, func(other *catalog.Pipeline) bool { return other == p })
-	s.mu.Unlock()
+	s.admission.Leave(p.UID)
 	s.deleteSavepoints(ctx, "")
-}
-
-func (s *Service) isRunning(uid string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.ContainsFunc(s.running, func(p *catalog.Pipeline) bool { return p.UID == uid })
 }
 
 // deleteSavepoints deletes the savepoints of the runs that have ended, and of the run of the pipeline with the given UID.
 func (s *Service) deleteSavepoints(ctx context.Context, uid string) {
 	ctx, cancel := context.WithTimeout(ctx, sweepEvery)
 	defer cancel()
-	for sp := range s.Pipelines.Catalog().Savepoints() {
-		if sp.Label != savepoints.VerificationLabel || sp.UID != uid && s.isRunning(sp.UID) {
-			continue
-		}
-		_, err := s.Savepoints.Delete(ctx, &weirv1.DeleteSavepointRequest{Namespace: sp.Namespace, Id: sp.ID})
-		if err != nil && !errors.Is(err, catalog.ErrNotFound) && ctx.Err() == nil {
-			s.Log.Warn("failed to delete the savepoint of a verification; retrying", "savepoint", sp.ID, "error", err)
-		}
-	}
+	s.Savepoints.DeleteTemporary(ctx, func(sp *catalog.Savepoint) bool {
+		return sp.Label == savepoints.VerificationLabel && (sp.UID == uid || !s.admission.Running(sp.UID))
+	})
 }
 
 // Run deletes the savepoints that interrupted runs have left, until ctx is canceled.

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/service/spool"
 )
 
 // The changes exceed the memory limit, and half of them have one key.
@@ -34,8 +35,8 @@ func TestASpoolFoldsChangesWithinItsMemoryLimit(t *testing.T) {
 	}
 	maps.DeleteFunc(want, func(_ [2]string, count int64) bool { return count == 0 })
 	got := map[[2]string]int64{}
-	err := s.each(func(g *group) error {
-		for row, count := range g.rows[expected].all {
+	err := s.Each(func(g *spool.Group) error {
+		for row, count := range g.Rows[expected].All {
 			values, err := s.rows.values(row)
 			if err != nil {
 				return err

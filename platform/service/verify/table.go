@@ -19,7 +19,7 @@ func (e *execution) withTable(t *Target, use func(database.Verifiable) error) er
 	if err != nil {
 		return err
 	}
-	opened, err := e.OpenSink(e.ctx, c.Connector, c.Options, inputOf(n), connector.SinkPlan{Mode: c.Mode, Guarantee: connector.ExactlyOnce, Key: c.Key})
+	opened, err := e.OpenSink(e.Context, c.Connector, c.Options, inputOf(n), connector.SinkPlan{Mode: c.Mode, Guarantee: connector.ExactlyOnce, Key: c.Key})
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (e *execution) checkMarks(t *Target, found map[string]uint64) error {
 // copyTable adds the rows of a sink's table to a comparison. It calls opened when it has a snapshot.
 func (e *execution) copyTable(t *Target, c *comparison, opened func()) error {
 	return e.withTable(t, func(table database.Verifiable) error {
-		contents, err := table.OpenSnapshot(e.ctx, c.spool.rows.schema, e.writers(t))
+		contents, err := table.OpenSnapshot(e.Context, c.spool.rows.schema, e.writers(t))
 		if opened(); err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func (e *execution) copyTable(t *Target, c *comparison, opened func()) error {
 			return err
 		}
 		c.storage = contents.Storage
-		return contents.Read(e.ctx, func(b *batch.Batch) error { return c.spool.add(b, actual, 0) })
+		return contents.Read(e.Context, func(b *batch.Batch) error { return c.spool.add(b, actual, 0) })
 	})
 }
 
@@ -96,7 +96,7 @@ func (e *execution) repair() ([]*Outcome, error) {
 	defer repair.Missing.Release()
 	out := &Outcome{Report: &weirv1.VerifiedResult{}}
 	return []*Outcome{out}, e.withTable(t, func(table database.Verifiable) error {
-		rejected, err := table.Repair(e.ctx, repair)
+		rejected, err := table.Repair(e.Context, repair)
 		if out.Report.RepairedKeys = uint64(len(e.job.Corrections) - len(rejected)); len(rejected) > 0 {
 			out.note("some rows were not repaired (rows: %d): %s", len(rejected), e.explain(rejected[0]))
 		}

@@ -28,7 +28,7 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
-	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/service/workerjob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -79,26 +79,16 @@ func (o *Outcome) note(format string, args ...any) {
 
 // Worker executes jobs in this process.
 type Worker struct {
-	Blobs       blob.Store
-	OpenSource  func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
+	workerjob.Runner
 	OpenSink    func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error)
 	NewOperator func(kind string) (operator.Operator, error)
-	NewState    func(jobgraph.Backend, state.Options) (state.Backend, error)
-	// Memory is the account of the process, and MemoryLimit is the limit of each job.
-	Memory      *memory.Account
-	MemoryLimit int64
-	SpillDir    string
-	// Redact removes secrets from an error message.
-	Redact func(string) string
 }
 
 // execution is a running job.
 type execution struct {
 	*Worker
+	*workerjob.Execution
 	job        *Job
-	ctx        context.Context
-	cancel     context.CancelCauseFunc
-	memory     *memory.Account
 	plan       *physical.Plan
 	manifest   *snapshot.Manifest
 	progress   map[string]source.Progress
@@ -107,34 +97,28 @@ type execution struct {
 
 // Execute returns an outcome for each target of a job. It calls release when the pipeline can publish again.
 func (w *Worker) Execute(ctx context.Context, job *Job, release func()) (outcomes []*Outcome, err error) {
-	e := &execution{Worker: w, job: job}
-	e.ctx, e.cancel = context.WithCancelCause(connector.For(ctx, connector.Caller{PipelineUID: job.UID}))
-	defer e.cancel(nil)
-	namespace := w.Memory.Namespace(job.Namespace)
-	namespace.SetLimits(memory.Limits(job.Limits))
-	e.memory = namespace.Child(memory.Query, "verification of "+job.Name, w.MemoryLimit)
-	defer e.memory.Close()
-	e.memory.OnAbort(e.cancel)
-	if err := panics.Catch(func() (err error) {
-		if e.plan = physical.LoadPlan(job.Graph); len(job.Corrections) > 0 {
+	ctx = connector.For(ctx, connector.Caller{PipelineUID: job.UID})
+	err = w.Run(ctx, job.Namespace, memory.Limits(job.Limits), "verification of "+job.Name, func(running *workerjob.Execution) (err error) {
+		e := &execution{Worker: w, Execution: running, job: job, plan: physical.LoadPlan(job.Graph)}
+		if len(job.Corrections) > 0 {
 			outcomes, err = e.repair()
 		} else {
 			outcomes, err = e.compareAll(release)
 		}
 		return err
-	}); err != nil {
-		return nil, errors.New(e.explain(err))
+	})
+	if err != nil {
+		return nil, errors.New(w.message(err))
 	}
 	return outcomes, nil
 }
 
-func (e *execution) explain(err error) string {
-	return strings.ToValidUTF8(e.Redact(cmp.Or(context.Cause(e.ctx), err).Error()), "")
-}
+// message returns the text of an error for a report.
+func (w *Worker) message(err error) string { return strings.ToValidUTF8(w.Redact(err.Error()), "") }
 
-// spillContext returns the resources of a spool.
-func (e *execution) spillContext() *operator.Context {
-	return &operator.Context{Memory: e.memory.Child(memory.Operator, "comparison", 0), SpillDir: e.SpillDir, Lifetime: e.ctx}
+// explain is like message, but prefers the cause of a cancellation.
+func (e *execution) explain(err error) string {
+	return e.message(cmp.Or(context.Cause(e.Context), err))
 }
 
 func (e *execution) compareAll(release func()) (outcomes []*Outcome, err error) {
@@ -142,7 +126,7 @@ func (e *execution) compareAll(release func()) (outcomes []*Outcome, err error) 
 	comparisons, failures := make([]*comparison, len(targets)), make([]error, len(targets))
 	for i, t := range targets {
 		comparisons[i] = e.newComparison(t)
-		defer comparisons[i].spool.records.Close()
+		defer comparisons[i].spool.Close()
 	}
 	// Tables are copied first, so that the databases need not keep their snapshots during the recomputation.
 	var opening, copying sync.WaitGroup
@@ -166,7 +150,7 @@ func (e *execution) compareAll(release func()) (outcomes []*Outcome, err error) 
 		if failures[i] == nil {
 			failures[i] = e.compare(targets[i], c)
 		}
-		if c.spool.records.Close(); failures[i] != nil {
+		if c.spool.Close(); failures[i] != nil {
 			c.Outcome = &Outcome{Report: &weirv1.VerifiedResult{Name: c.Report.Name, Verdict: inconclusive, Reason: e.explain(failures[i])}}
 		}
 		outcomes = append(outcomes, c.Outcome)
@@ -176,13 +160,13 @@ func (e *execution) compareAll(release func()) (outcomes []*Outcome, err error) 
 
 func (e *execution) readCheckpoint() (err error) {
 	j := e.job
-	if e.manifest, err = snapshot.ReadManifest(e.ctx, e.Blobs, snapshot.SavepointName(j.UID, j.Checkpoint, j.Savepoint), j.Savepoint); err != nil {
+	if e.manifest, err = snapshot.ReadManifest(e.Context, e.Blobs, snapshot.SavepointName(j.UID, j.Checkpoint, j.Savepoint), j.Savepoint); err != nil {
 		return err
 	}
-	if e.progress, err = sourcebound.ProgressIn(e.ctx, e.Blobs, j.Graph, e.manifest); err != nil {
+	if e.progress, err = sourcebound.ProgressIn(e.Context, e.Blobs, j.Graph, e.manifest); err != nil {
 		return err
 	}
-	e.watermarks, err = backfill.WatermarksIn(e.ctx, e.Blobs, e.manifest)
+	e.watermarks, err = backfill.WatermarksIn(e.Context, e.Blobs, e.manifest)
 	return err
 }
 
@@ -209,7 +193,7 @@ func (e *execution) newComparison(t *Target) *comparison {
 			t.doubt(dependsOn(registry.Rounding))
 		}
 	}
-	c.spool = newSpool(e.spillContext(), rows, key, upserts)
+	c.spool = newSpool(e.SpillContext(), rows, key, upserts)
 	return c
 }
 
@@ -236,7 +220,7 @@ func (e *execution) compare(t *Target, c *comparison) error {
 		}
 	}
 	c.doubt = t.Doubt
-	if err := c.spool.each(c.add); err != nil {
+	if err := c.spool.Each(c.add); err != nil {
 		return err
 	}
 	if c.conclude(); c.Report.Verdict == different && e.job.Mode.Repairs && !c.repairs {
@@ -245,7 +229,7 @@ func (e *execution) compare(t *Target, c *comparison) error {
 	return nil
 }
 
-func (e *execution) copyView(n *physical.Node, into *spool) error {
+func (e *execution) copyView(n *physical.Node, into *packedSpool) error {
 	rows, err := view.NewReader(physical.As[view.Config](n.Stored), inputOf(n), n.Key[0], inputOf(n), e.manifest.Meta.TakenMicros, func(b *batch.Batch) error {
 		return into.add(b, actual, 0)
 	})
@@ -266,9 +250,9 @@ func (e *execution) readState(n *physical.Node, visit func(state.Entry) error) e
 	if err := migrate.CheckConverted(n.Stored, e.manifest); err != nil {
 		return err
 	}
-	reader, err := snapshot.OpenReader(e.ctx, e.Blobs, e.manifest, n.Stored.ID, snapshot.AllGroups())
+	reader, err := snapshot.OpenReader(e.Context, e.Blobs, e.manifest, n.Stored.ID, snapshot.AllGroups())
 	if err != nil {
 		return err
 	}
-	return reader.Range(e.ctx, 0, math.MaxUint64, visit)
+	return reader.Range(e.Context, 0, math.MaxUint64, visit)
 }

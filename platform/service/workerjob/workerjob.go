@@ -1,4 +1,5 @@
-// Package workerjob executes a job on a worker. A controller posts the job as JSON, and the worker responds with its result.
+// Package workerjob admits, sends and runs the jobs of verifications and shadow runs. A controller posts a job as JSON, and
+// the worker responds with its result.
 package workerjob
 
 import (

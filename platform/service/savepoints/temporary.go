@@ -2,6 +2,7 @@ package savepoints
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -21,6 +22,20 @@ func ShadowRun(label string) (id string, ok bool) { return strings.CutPrefix(lab
 // CreateForShadowRun creates a savepoint that a shadow run owns.
 func (s *Service) CreateForShadowRun(ctx context.Context, p *catalog.Pipeline, id string) (*weirv1.CreateSavepointResponse, error) {
 	return s.create(ctx, &weirv1.CreateSavepointRequest{Namespace: p.Namespace, Pipeline: p.Name, Label: shadowLabel + id})
+}
+
+// DeleteTemporary deletes the savepoints of verifications and shadow runs for which unused returns true. It logs failures,
+// because the caller sweeps again later.
+func (s *Service) DeleteTemporary(ctx context.Context, unused func(*catalog.Savepoint) bool) {
+	for sp := range s.options.Node.View().Savepoints() {
+		if _, ofShadowRun := ShadowRun(sp.Label); !ofShadowRun && sp.Label != VerificationLabel || !unused(sp) {
+			continue
+		}
+		_, err := s.Delete(ctx, &weirv1.DeleteSavepointRequest{Namespace: sp.Namespace, Id: sp.ID})
+		if err != nil && !errors.Is(err, catalog.ErrNotFound) && ctx.Err() == nil {
+			s.options.Log.Warn("failed to delete a temporary savepoint; retrying", "savepoint", sp.ID, "label", sp.Label, "error", err)
+		}
+	}
 }
 
 // checkLabel rejects a user's label that would get the savepoint deleted.
