@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
@@ -22,6 +23,7 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/gzip"
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
@@ -41,8 +43,10 @@ type Server struct {
 	Gzip      bool     // requests are compressed
 	Log       *slog.Logger
 
-	client *http.Client
-	node   atomic.Uint32 // the node that receives requests until it fails
+	tls     *tls.Config
+	timeout time.Duration
+	client  *http.Client  // set by Use
+	node    atomic.Uint32 // the node that receives requests until it fails
 }
 
 var serverFields = slices.Concat([]connector.Field{
@@ -84,19 +88,17 @@ func serverOf(spec connector.Spec, v connector.Values) (*Server, error) {
 		return nil, err
 	}
 	s.node.Store(rand.Uint32N(uint32(len(s.Addresses)))) // tasks share the nodes
-	s.client = &http.Client{
-		Timeout:       wait,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // redirects leak credentials
-		Transport:     &http.Transport{TLSClientConfig: secure, DisableCompression: true, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: wait},
-	}
+	s.tls, s.timeout = secure, wait
 	return s, nil
 }
 
-// Use applies the environment's dialer, proxy and logger.
+// Use applies the environment's dialer, proxy and logger. It must precede the first request.
 func (s *Server) Use(env connector.Env) {
 	s.Log = env.Log
-	t := s.client.Transport.(*http.Transport)
-	t.DialContext, t.Proxy = env.Dial, env.Proxy
+	s.client = httpclient.New(env.Dial, httpclient.Options{
+		Proxy: env.Proxy, TLS: s.tls, Protocol: httpclient.HTTP1, HandshakeTimeout: s.timeout, DisableCompression: true,
+	})
+	s.client.Timeout = s.timeout
 }
 
 // ask sends a request, and returns the response if it succeeded. The caller must not modify body afterward, because some

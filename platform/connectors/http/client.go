@@ -5,8 +5,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/connectors/shared/oauth"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
@@ -46,12 +46,11 @@ func newClient(spec connector.Spec, env connector.Env, v connector.Values) (c cl
 	if strings.HasPrefix(v.Text("url"), "http://") && (v.Has("ca") || v.Has("certificate")) {
 		return c, spec.Fault("url", "certificates require TLS, but the URL starts with http://: use https://")
 	}
-	transport := &http.Transport{
-		Proxy: env.Proxy, DialContext: env.Dial, TLSClientConfig: secure, ForceAttemptHTTP2: true,
-		IdleConnTimeout: time.Minute, TLSHandshakeTimeout: v.Duration("timeout"), ResponseHeaderTimeout: v.Duration("timeout"),
-	}
-	// The target of a redirect would receive the credentials.
-	c.Client = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	timeout := v.Duration("timeout")
+	transport := httpclient.NewTransport(env.Dial, httpclient.Options{
+		Proxy: env.Proxy, TLS: secure, HandshakeTimeout: timeout, HeaderTimeout: timeout, PingAfter: httpclient.PingInterval(timeout),
+	})
+	c.Client = httpclient.WithoutRedirects(transport)
 	if c.tokens, err = tokenSource(spec, env, v); c.tokens != nil {
 		c.Transport = &oauth.Transport{Source: c.tokens, Base: transport}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -36,7 +37,7 @@ func TestASinkReplacesARevokedToken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := open(t.Context(), connector.Env{}, v, rowSchema, connector.SinkPlan{})
+	s, err := open(t.Context(), connector.Env{Dial: new(net.Dialer).DialContext}, v, rowSchema, connector.SinkPlan{})
 	if err != nil {
 		t.Fatal(err)
 	}

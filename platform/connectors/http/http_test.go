@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/failpoint/pipenet"
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -306,11 +307,10 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 }
 
 func FuzzAnswers(f *testing.F) {
-	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	f.Add("120", []byte("no\r\nthanks"))
 	f.Add("Fri, 02 Jan 2026 03:05:05 GMT", []byte{0xff, 'a', 0})
 	f.Fuzz(func(t *testing.T, after string, text []byte) {
-		if d := retryAfter(after, now); d < 0 {
+		if d := httpclient.RetryAfter(after); d < 0 {
 			t.Errorf("%q is %s", after, d)
 		}
 		if said := (client{}).reason(strings.NewReader(string(text))); strings.ContainsAny(said, "\r\n") || len(said) > len(text) {

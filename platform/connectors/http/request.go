@@ -8,11 +8,11 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -113,16 +113,5 @@ func (s *sink) once(ctx context.Context, body []byte, key string) (status int, t
 	defer a.Body.Close()
 	text = s.client.reason(a.Body)
 	_, _ = io.Copy(io.Discard, io.LimitReader(a.Body, maxAnswer)) // the status is the outcome
-	return a.StatusCode, text, retryAfter(a.Header.Get("Retry-After"), time.Now()), nil
-}
-
-// retryAfter parses a number of seconds or a date. It returns 0 if the text is neither.
-func retryAfter(text string, now time.Time) time.Duration {
-	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
-		return time.Duration(n) * time.Second
-	}
-	if at, err := http.ParseTime(text); err == nil {
-		return max(at.Sub(now), 0)
-	}
-	return 0
+	return a.StatusCode, text, httpclient.RetryAfter(a.Header.Get("Retry-After")), nil
 }

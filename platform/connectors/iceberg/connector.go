@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/connectors/shared/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
@@ -186,11 +187,10 @@ func (cfg *Config) connect(ctx context.Context, spec connector.Spec, env connect
 		if err != nil {
 			return err
 		}
-		cfg.Catalog.Client = &http.Client{
-			Timeout:       catalogTimeout,
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // redirects leak the token
-			Transport:     &http.Transport{Proxy: env.Proxy, DialContext: env.Dial, TLSClientConfig: secure, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: 10 * time.Second},
-		}
+		cfg.Catalog.Client = httpclient.New(env.Dial, httpclient.Options{
+			Proxy: env.Proxy, TLS: secure, HandshakeTimeout: 10 * time.Second, PingAfter: httpclient.PingInterval(catalogTimeout),
+		})
+		cfg.Catalog.Client.Timeout = catalogTimeout
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func inferredReader(t *testing.T, s *registrytest.Server, with map[string]string
 	if err != nil {
 		t.Fatal(err)
 	}
-	schemas, err := registry.New(registry.Config{URL: s.URL})
+	schemas, err := registry.New(registry.Config{URL: s.URL, Dial: testEnv.Dial})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -80,7 +80,7 @@ func TestInferredColumnsReadOlderRecordsWithTheLatestDefaults(t *testing.T) {
 	if err != nil || strings.ContainsAny(d.Options["schema"], "$\n") {
 		t.Fatalf("got the options %q and error %v", d.Options, err)
 	}
-	schemas, err := registry.New(registry.Config{URL: s.URL})
+	schemas, err := registry.New(registry.Config{URL: s.URL, Dial: testEnv.Dial})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestAnInferredKeyIsReadAndWrittenWithItsRegisteredSchema(t *testing.T) {
 	}
 	layout(sourceSpec, "region") // a part of the key
 	source, sink := layout(sourceSpec, "id;region"), layout(sinkSpec, "id;region")
-	schemas, err := registry.New(registry.Config{URL: s.URL})
+	schemas, err := registry.New(registry.Config{URL: s.URL, Dial: testEnv.Dial})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -158,7 +159,7 @@ func (c *Client) retry(ctx context.Context, stop *Stop, r *Request, idempotencyK
 		}
 		c.report(reason)
 		stop.recordError(reason)
-		requested := RetryAfter(response.Headers["retry-after"])
+		requested := httpclient.RetryAfter(response.Headers["retry-after"])
 		if response.Status == http.StatusTooManyRequests { // the limit applies to the other requests as well
 			c.limiter.pause(min(requested, maxBackoff))
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/connectors/shared/oauth"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -68,30 +69,20 @@ func (c *connection) open(config Config, env Env, concurrency int) (err error) {
 			return fmt.Errorf("%w: %w", err, connector.ErrPermanent)
 		}
 	}
-	transport := &http.Transport{
-		DialContext: env.Dial, Proxy: env.Proxy, TLSClientConfig: tlsConfig, ForceAttemptHTTP2: true,
-		MaxIdleConnsPerHost: concurrency, IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
-		// Requests share an HTTP/2 connection, so their timeouts do not close one whose peer has disappeared. Some servers
-		// close a connection that pings them repeatedly during a request.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: max(15*time.Second, time.Duration(config.TimeoutMs)*time.Millisecond)},
+	options := httpclient.Options{
+		Proxy: env.Proxy, TLS: tlsConfig, MaxIdleConnections: concurrency, MaxHeaderBytes: 64 << 10,
+		PingAfter: httpclient.PingInterval(time.Duration(config.TimeoutMs) * time.Millisecond),
 	}
 	if config.HTTP2 {
-		transport.Protocols = OnlyHTTP2()
+		options.Protocol = httpclient.HTTP2
 	}
-	c.http = WithoutRedirects(transport)
+	transport := httpclient.NewTransport(env.Dial, options)
+	c.http = httpclient.WithoutRedirects(transport)
 	if c.config.OAuth != (OAuth{}) {
 		c.tokens, err = c.config.tokenSource(env)
 		c.http.Transport = &oauth.Transport{Source: c.tokens, Base: transport}
 	}
 	return err
-}
-
-// OnlyHTTP2 returns the protocols of a transport that uses HTTP/2 with and without TLS.
-func OnlyHTTP2() *http.Protocols {
-	p := new(http.Protocols)
-	p.SetUnencryptedHTTP2(true)
-	p.SetHTTP2(true)
-	return p
 }
 
 // Redact removes the endpoint's secrets from text.

@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"errors"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -18,7 +19,7 @@ func TestRotatedSecretsApplyWithoutARestart(t *testing.T) {
 	}))
 	defer server.Close()
 	stored.Store("first")
-	env := Env{Secret: func(string, string) (string, error) {
+	env := Env{Dial: new(net.Dialer).DialContext, Secret: func(string, string) (string, error) {
 		if value := stored.Load().(string); value != "" {
 			return value, nil
 		}

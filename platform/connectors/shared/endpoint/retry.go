@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
@@ -62,24 +60,6 @@ func (p RetryPolicy) Run(ctx context.Context, attempt func(Attempt) (Verdict, er
 // Retryable reports whether a status is retried.
 func Retryable(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
-}
-
-// RetryAfter parses a Retry-After header, which is a number of seconds or a date. It returns 0 for an invalid value.
-func RetryAfter(header string) time.Duration {
-	header = strings.TrimSpace(header)
-	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second
-	}
-	if at, err := http.ParseTime(header); err == nil {
-		return max(time.Until(at), 0)
-	}
-	return 0
-}
-
-// WithoutRedirects returns a client that treats a redirect as a response. Following one could send credentials to
-// another server, or reach a server that is not allowed.
-func WithoutRedirects(t http.RoundTripper) *http.Client {
-	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 }
 
 // AfterAttempts adds the number of attempts to the reason for a failure, unless there was only one.

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"net"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -16,6 +15,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
+	"github.com/weirstream/weir/platform/base/httpclient"
 )
 
 const (
@@ -31,11 +31,8 @@ const (
 )
 
 // NewClient returns an HTTP client for a token server. A nil TLS configuration uses the system's CA certificates.
-func NewClient(dial func(ctx context.Context, network, address string) (net.Conn, error), proxy func(*http.Request) (*url.URL, error), secure *tls.Config) *http.Client {
-	return &http.Client{
-		Transport:     &http.Transport{DialContext: dial, Proxy: proxy, DisableKeepAlives: true, TLSClientConfig: secure},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the target would receive the secret
-	}
+func NewClient(dial httpclient.Dial, proxy func(*http.Request) (*url.URL, error), secure *tls.Config) *http.Client {
+	return httpclient.New(dial, httpclient.Options{Proxy: proxy, TLS: secure, Protocol: httpclient.HTTP1, DisableKeepAlives: true})
 }
 
 // Source caches a token and renews it halfway through its lifetime. It is safe for concurrent use, and has at most one

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
 )
@@ -39,7 +39,7 @@ type Config struct {
 	Login string // user:password, or empty
 	Token string
 	TLS   *tls.Config // nil uses the system's CA certificates
-	Dial  func(ctx context.Context, network, address string) (net.Conn, error)
+	Dial  httpclient.Dial
 	Proxy func(*http.Request) (*url.URL, error) // may be nil
 }
 
@@ -73,14 +73,10 @@ func New(cfg Config) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{base: strings.TrimRight(cfg.URL, "/"), known: map[int32]format.Schema{}, guids: map[[16]byte]int32{}, missing: map[string]time.Time{}}
-	c.transport = &http.Transport{
-		Proxy: cfg.Proxy, DialContext: cfg.Dial, TLSClientConfig: cfg.TLS, ForceAttemptHTTP2: true,
-		IdleConnTimeout: time.Minute, TLSHandshakeTimeout: requestTimeout,
-	}
-	opts := []sr.ClientOpt{sr.URLs(c.base), sr.UserAgent("weir"), sr.HTTPClient(&http.Client{
-		Timeout: requestTimeout, Transport: limitedTransport{c.transport},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the target would receive the credentials
-	})}
+	c.transport = httpclient.NewTransport(cfg.Dial, httpclient.Options{Proxy: cfg.Proxy, TLS: cfg.TLS, HandshakeTimeout: requestTimeout})
+	client := httpclient.WithoutRedirects(limitedTransport{c.transport})
+	client.Timeout = requestTimeout
+	opts := []sr.ClientOpt{sr.URLs(c.base), sr.UserAgent("weir"), sr.HTTPClient(client)}
 	if user, password, ok := strings.Cut(cfg.Login, ":"); ok {
 		opts = append(opts, sr.BasicAuth(user, password))
 	} else if cfg.Token != "" {

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/base/trace"
 	httpendpoint "github.com/weirstream/weir/platform/connectors/shared/endpoint"
 )
@@ -85,7 +86,7 @@ func (e *Endpoint) attempt(budget context.Context, target, key string, request [
 	case resp.StatusCode < 200 || resp.StatusCode > 299:
 		failed.Body = shown(body)
 		failed.Final, failed.Cause = !passing(resp.StatusCode), statusError(resp, failed.Body)
-		return nil, failed, httpendpoint.RetryAfter(resp.Header.Get("Retry-After"))
+		return nil, failed, httpclient.RetryAfter(resp.Header.Get("Retry-After"))
 	}
 	return body, nil, 0
 }

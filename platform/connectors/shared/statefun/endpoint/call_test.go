@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint/pipenet"
+	"github.com/weirstream/weir/platform/base/httpclient"
 )
 
 // bubble runs a test against a server in virtual time. seen has when each request came.
@@ -256,7 +257,7 @@ func TestAServerThatTakesNoRequestOrNoConnectionHasItsName(t *testing.T) {
 }
 
 // raw answers every request with a text, and then ends the connection.
-func raw(answer string) dial {
+func raw(answer string) httpclient.Dial {
 	return func(context.Context, string, string) (net.Conn, error) {
 		ours, theirs := net.Pipe()
 		go func() {

@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	httpendpoint "github.com/weirstream/weir/platform/connectors/shared/endpoint"
+	"github.com/weirstream/weir/platform/base/httpclient"
 )
 
 // Defaults and limits.
@@ -37,7 +37,6 @@ const (
 	MaxConnections     = 256      // to one server
 	maxTrustedBytes    = 1 << 20  // of an answer's own word for its length, as memory taken before it is there
 	maxHeaderBytes     = 64 << 10
-	idleTimeout        = time.Minute
 )
 
 // Config is an endpoint as a module's file describes it.
@@ -100,14 +99,11 @@ func (c Config) Check() error {
 	return err
 }
 
-// dial is how connections come about.
-type dial func(ctx context.Context, network, address string) (net.Conn, error)
-
 // New checks a configuration, and reads its files.
-func New(c Config) (*Endpoint, error) { return NewThrough(c, nil) }
+func New(c Config) (*Endpoint, error) { return NewThrough(c, new(net.Dialer).DialContext) }
 
-// NewThrough is like New, but opens its connections with through, unless that is nil.
-func NewThrough(c Config, through dial) (*Endpoint, error) {
+// NewThrough is like New, but opens its connections with through.
+func NewThrough(c Config, through httpclient.Dial) (*Endpoint, error) {
 	url, err := parse(c.URL)
 	if err != nil {
 		return nil, fmt.Errorf("%w: url %q: %w", ErrConfig, c.URL, err)
@@ -117,43 +113,30 @@ func NewThrough(c Config, through dial) (*Endpoint, error) {
 		return nil, err
 	}
 	connect, read := limit(c.ConnectMs, DefaultAttemptTimeout), limit(c.ReadMs, DefaultAttemptTimeout)
-	if through == nil {
-		through = (&net.Dialer{}).DialContext
-	}
 	connections := c.MaxConnections
 	if connections <= 0 {
 		connections = MaxConnections
 	}
-	t := &http.Transport{
-		TLSClientConfig: tlsConfig, TLSHandshakeTimeout: connect, ForceAttemptHTTP2: true, DisableCompression: true,
-		MaxConnsPerHost: connections, MaxIdleConnsPerHost: connections, IdleConnTimeout: idleTimeout, MaxResponseHeaderBytes: maxHeaderBytes,
-		// Requests share an HTTP/2 connection, so their timeouts do not close one whose peer has disappeared. A gRPC server
-		// closes a connection that pings it repeatedly during a call, so a ping waits as long as a call.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: read, PingTimeout: read},
-		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			if url.socket != "" {
-				network, address = "unix", url.socket
-			}
-			// The transport goes on dialling for others when the request is given up.
-			ctx, cancel := context.WithTimeout(ctx, connect)
-			defer cancel()
-			conn, err := through(ctx, network, address)
-			if err != nil && ctx.Err() != nil {
-				err = fmt.Errorf("cannot connect to %s: timed out after %s", address, connect)
-			}
-			return conn, err
-		},
+	options := httpclient.Options{
+		TLS: tlsConfig, DialTimeout: connect, HandshakeTimeout: connect, DisableCompression: true,
+		MaxConnections: connections, MaxIdleConnections: connections, MaxHeaderBytes: maxHeaderBytes,
+		// A gRPC server closes a connection that pings it repeatedly during a call, so a ping waits as long as a call.
+		PingAfter: read, PingTimeout: read,
 	}
 	if c.H2C || c.GRPC {
-		t.Protocols = httpendpoint.OnlyHTTP2()
+		options.Protocol = httpclient.HTTP2
 	}
-	return newEndpoint(c, url, t), nil
+	dial := through
+	if url.socket != "" && through != nil {
+		dial = func(ctx context.Context, _, _ string) (net.Conn, error) { return through(ctx, "unix", url.socket) }
+	}
+	return newEndpoint(c, url, httpclient.NewTransport(dial, options)), nil
 }
 
 func newEndpoint(c Config, url template, t http.RoundTripper) *Endpoint {
 	return &Endpoint{
 		url: url, call: limit(c.CallTimeoutMs, DefaultCallTimeout), write: limit(c.WriteMs, DefaultAttemptTimeout), read: limit(c.ReadMs, DefaultAttemptTimeout),
-		client: httpendpoint.WithoutRedirects(t), grpc: c.GRPC,
+		client: httpclient.WithoutRedirects(t), grpc: c.GRPC,
 	}
 }
 

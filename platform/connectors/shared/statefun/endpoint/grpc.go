@@ -14,7 +14,7 @@ import (
 	"connectrpc.com/connect"
 	"google.golang.org/protobuf/proto"
 
-	httpendpoint "github.com/weirstream/weir/platform/connectors/shared/endpoint"
+	"github.com/weirstream/weir/platform/base/httpclient"
 )
 
 // grpcMethod is the path of the method in wire/remote_function.proto.
@@ -51,7 +51,7 @@ func (e *Endpoint) attemptGRPC(budget context.Context, target, key string, reque
 	case x.response == nil || ctx.Err() != nil:
 		return nil, &Error{Cause: w.why(ctx, x.received, err)}, 0
 	}
-	return nil, x.classify(err), httpendpoint.RetryAfter(x.response.Header.Get("Retry-After"))
+	return nil, x.classify(err), httpclient.RetryAfter(x.response.Header.Get("Retry-After"))
 }
 
 // exchange is the HTTP client and the response body of one attempt. It reports progress to the watch, and records I/O errors

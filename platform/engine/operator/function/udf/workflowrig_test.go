@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"runtime"
 	"slices"
@@ -144,7 +145,7 @@ func (s *stage) openFunction(i int, name string) *Operator {
 	}
 	o := New(Deps{Modules: &shared, Residency: s.residency, Endpoints: func(context.Context) endpoint.Env {
 		if s.server != "" {
-			return endpoint.Env{}
+			return endpoint.Env{Dial: new(net.Dialer).DialContext}
 		}
 		return endpoint.Env{Stub: func(r *endpoint.Request) (endpoint.Response, bool, error) {
 			s.mu.Lock()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/connectors/shared/endpoint"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -189,19 +190,10 @@ type caller struct {
 }
 
 func newCaller(allow []string, network endpoint.Env) *caller {
-	t := &http.Transport{
-		Proxy: network.Proxy, ForceAttemptHTTP2: true, MaxIdleConnsPerHost: DefaultInFlight, IdleConnTimeout: time.Minute,
-		DialContext: func(ctx context.Context, kind, address string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
-			defer cancel()
-			return network.Dial(ctx, kind, address)
-		},
-		TLSHandshakeTimeout: DefaultTimeout, MaxResponseHeaderBytes: 64 << 10,
-		// Requests share a connection of HTTP/2, so none of them ends one whose server went
-		// away without a word.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: pingAfter, PingTimeout: pongLimit},
-	}
-	return &caller{allow: allow, client: endpoint.WithoutRedirects(t)}
+	return &caller{allow: allow, client: httpclient.New(network.Dial, httpclient.Options{
+		Proxy: network.Proxy, DialTimeout: DefaultTimeout, HandshakeTimeout: DefaultTimeout, PingAfter: pingAfter, PingTimeout: pongLimit,
+		MaxIdleConnections: DefaultInFlight, MaxHeaderBytes: 64 << 10,
+	})}
 }
 
 // call makes a request, again as often as it says, and always has an answer.
@@ -277,7 +269,7 @@ func (c *caller) once(ctx context.Context, r *request, key string, out *answer) 
 		}
 	}
 	if endpoint.Retryable(resp.StatusCode) {
-		wait = min(endpoint.RetryAfter(resp.Header.Get("Retry-After")), MaxBackoff)
+		wait = min(httpclient.RetryAfter(resp.Header.Get("Retry-After")), MaxBackoff)
 		return true, wait, fmt.Errorf("%s %s: status %s", method, r.URL, resp.Status)
 	}
 	return false, 0, nil
