@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -41,11 +40,11 @@ func (l *asked) rejectFilteredAlias(ctx context.Context, index string) error {
 		if index == l.cfg.Index { // the user may only read documents, which suffices for an index
 			return nil
 		}
-		return database.Permanent(err, "%s is an alias, and lookups by document ID would ignore any filter of it; grant view_index_metadata on the alias, or read index %s", l.cfg.Index, index)
+		return connector.Permanentf(err, "%s is an alias, and lookups by document ID would ignore any filter of it; grant view_index_metadata on the alias, or read index %s", l.cfg.Index, index)
 	}
 	for name, aliased := range indexes {
 		if aliased.Aliases[l.cfg.Index].Filter != nil {
-			return database.Permanent(nil, "alias %s has a filter, which lookups by document ID would ignore; read index %s, and add the filter to the ON clause", l.cfg.Index, name)
+			return connector.Permanentf(nil, "alias %s has a filter, which lookups by document ID would ignore; read index %s, and add the filter to the ON clause", l.cfg.Index, name)
 		}
 	}
 	return err
@@ -59,10 +58,10 @@ func (s *statements) checkSingleIndex(ctx context.Context) error {
 	}
 	indexes, err := cfg.Server.resolveAlias(ctx, cfg.Index)
 	if codeOf(err) == http.StatusForbidden {
-		return database.Permanent(err, "cannot check whether %s is an alias of several indexes; grant view_index_metadata on it, or set %s to false", cfg.Index, singleIndexField.Name)
+		return connector.Permanentf(err, "cannot check whether %s is an alias of several indexes; grant view_index_metadata on it, or set %s to false", cfg.Index, singleIndexField.Name)
 	}
 	if len(indexes) > 1 {
-		return database.Permanent(nil, "alias %s has %d indexes, but upserts and deletes would apply only to its write index; write to one index, or set %s to false", cfg.Index, len(indexes), singleIndexField.Name)
+		return connector.Permanentf(nil, "alias %s has %d indexes, but upserts and deletes would apply only to its write index; write to one index, or set %s to false", cfg.Index, len(indexes), singleIndexField.Name)
 	}
 	return err
 }

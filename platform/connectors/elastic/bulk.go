@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
@@ -118,7 +118,7 @@ func (s *statements) send(ctx context.Context, b *batch.Batch, rows []waiting, t
 	}
 	cfg := s.link.cfg
 	large := false
-	err := database.Persist(ctx, cfg.Server.Log, "write to index "+cfg.Index, func() error {
+	err := outage.Retry(ctx, cfg.Server.Log, "write to index "+cfg.Index, func() error {
 		answer, err := cfg.Server.ask(ctx, http.MethodPost, s.path, text)
 		if large = codeOf(err) == http.StatusRequestEntityTooLarge; large {
 			return nil
@@ -180,7 +180,7 @@ func (s *statements) settle(b *batch.Batch, rows []waiting, text, answer []byte)
 			case it.Error == nil || it.Status == http.StatusConflict: // the document is stored in this version or a newer one
 			case action == "delete" && it.Error.Type == indexNotFound: // there is nothing to delete
 			case connector.TransientStatus(it.Status) || it.Error.transient():
-				again, busy = append(again, rows[i]), &database.Fault{Text: fmt.Sprintf("the server temporarily rejected documents: %s", it.Error)}
+				again, busy = append(again, rows[i]), &connector.Fault{Text: fmt.Sprintf("the server temporarily rejected documents: %s", it.Error)}
 			default:
 				if err := s.general(it); err != nil {
 					return rows, text, err
@@ -201,15 +201,15 @@ func (s *statements) general(it item) error {
 	cfg, why := s.link.cfg, it.Error
 	switch {
 	case it.Status == http.StatusForbidden || it.Status == http.StatusUnauthorized:
-		return database.Permanent(nil, "user %s does not have permission to write to index %s: %s", cfg.Server.User, cfg.Index, why)
+		return connector.Permanentf(nil, "user %s does not have permission to write to index %s: %s", cfg.Server.User, cfg.Index, why)
 	case why.Type == indexNotFound && s.index.timed():
-		return database.Permanent(nil, "index %s not found, and automatic index creation is disabled: %s", cfg.Index, why)
+		return connector.Permanentf(nil, "index %s not found, and automatic index creation is disabled: %s", cfg.Index, why)
 	case why.Type == "invalid_index_name_exception" && s.index.timed(), why.misconfigured():
-		return database.Permanent(nil, "cannot write to index %s: %s", cfg.Index, why)
+		return connector.Permanentf(nil, "cannot write to index %s: %s", cfg.Index, why)
 	case strings.Contains(why.Reason, "op_type of create are allowed in data streams"):
-		return database.Permanent(nil, "%s is a data stream, which is append-only: remove the key", cfg.Index)
+		return connector.Permanentf(nil, "%s is a data stream, which is append-only: remove the key", cfg.Index)
 	case strings.Contains(why.String(), timestamp) && !s.stamped:
-		return database.Permanent(nil, "%s is a data stream and requires the field %s; add a column with that name (in SQL, quote it as `%s`)", cfg.Index, timestamp, timestamp)
+		return connector.Permanentf(nil, "%s is a data stream and requires the field %s; add a column with that name (in SQL, quote it as `%s`)", cfg.Index, timestamp, timestamp)
 	}
 	return nil
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 const indexNotFound = "index_not_found_exception"
@@ -56,10 +56,10 @@ func (s shards) complete(index string) error {
 	if len(s.Failures) > 0 && s.Failures[0].Reason != nil {
 		text += ": " + s.Failures[0].Reason.String()
 	}
-	return &database.Fault{Text: text}
+	return &connector.Fault{Text: text}
 }
 
 // unexpected returns the error for a response that does not have the expected format.
 func (s *Server) unexpected(err error, response []byte) error {
-	return database.Permanent(err, "unexpected response from %s, which might not be an Elasticsearch or OpenSearch server: %s", s.Addresses[0], shown(string(response)))
+	return connector.Permanentf(err, "unexpected response from %s, which might not be an Elasticsearch or OpenSearch server: %s", s.Addresses[0], shown(string(response)))
 }

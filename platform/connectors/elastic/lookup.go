@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 )
 
@@ -53,7 +54,7 @@ func (l *asked) Open(ctx context.Context, _ *schema.Schema) (*database.RowReader
 	for _, name := range l.cfg.Key {
 		at := slices.Index(l.cfg.Asked, name)
 		if at < 0 || len(l.cfg.Asked) != len(l.cfg.Key) {
-			return nil, database.Permanent(nil, "a document lookup must join on exactly the key columns %q, but it joins on %q", l.cfg.Key, l.cfg.Asked)
+			return nil, connector.Permanentf(nil, "a document lookup must join on exactly the key columns %q, but it joins on %q", l.cfg.Key, l.cfg.Asked)
 		}
 		l.key.columns = append(l.key.columns, at)
 	}
@@ -139,9 +140,9 @@ func (l *asked) get(ctx context.Context, request []byte, n int) ([]fetched, erro
 		case d.Error == nil:
 		case d.Error.Type == indexNotFound:
 			text := fmt.Sprintf("index %s not found; a lookup join requires an existing index or an alias of one index, and does not support data streams", l.cfg.Index)
-			return nil, &database.Fault{Text: text, Permanent: !l.existed}
+			return nil, &connector.Fault{Text: text, Permanent: !l.existed}
 		default:
-			return nil, &database.Fault{Text: fmt.Sprintf("index %s: %s", l.cfg.Index, d.Error), Permanent: d.Error.failsLookups()}
+			return nil, &connector.Fault{Text: fmt.Sprintf("index %s: %s", l.cfg.Index, d.Error), Permanent: d.Error.failsLookups()}
 		}
 	}
 	return a.Docs, nil

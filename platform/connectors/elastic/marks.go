@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -32,7 +31,7 @@ func explainMarks(err error) error {
 	if codeOf(err) != http.StatusForbidden {
 		return err
 	}
-	return database.Permanent(err, "cannot use index %s, which detects a rollback: %v; grant create_index, read and write on it, or set %s to false", marksIndex, err, marksField.Name)
+	return connector.Permanentf(err, "cannot use index %s, which detects a rollback: %v; grant create_index, read and write on it, or set %s to false", marksIndex, err, marksField.Name)
 }
 
 // MakeMarks creates the index. If it exists, the user need not be allowed to create it.
@@ -99,7 +98,7 @@ func (l markedLink) readMarks(ctx context.Context, writers []string) (marks map[
 		case d.Error.Type == "security_exception":
 			return nil, false, explainMarks(&status{errors.New(d.Error.String()), http.StatusForbidden})
 		default: // such as an unavailable shard, which proves no loss
-			return nil, false, &database.Fault{Text: fmt.Sprintf("cannot read index %s: %v", marksIndex, d.Error)}
+			return nil, false, &connector.Fault{Text: fmt.Sprintf("cannot read index %s: %v", marksIndex, d.Error)}
 		}
 	}
 	return marks, missing, nil

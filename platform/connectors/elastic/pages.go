@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 const (
@@ -43,7 +43,7 @@ func (o *ordered) requestPage() ([]byte, error) {
 	body, _ := json.Marshal(map[string]string{"scroll": scrollTimeout, "scroll_id": o.pages.scrollID}) // strings cannot fail
 	answer, err := server.ask(o.ctx, http.MethodPost, "/_search/scroll", body)
 	if codeOf(err) == http.StatusNotFound || codeOf(err) == http.StatusBadRequest { // it has expired, or its node has left the cluster
-		return nil, &database.Fault{Text: "the server has discarded the snapshot of index " + o.cfg.Index + ": " + err.Error()}
+		return nil, &connector.Fault{Text: "the server has discarded the snapshot of index " + o.cfg.Index + ": " + err.Error()}
 	}
 	return answer, err
 }

@@ -89,10 +89,10 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 			field += ".keyword"
 		}
 		if !sorted(field) {
-			return nil, 0, database.Permanent(nil, "index %s has no sortable field %s: a key field must be a number, a date or a keyword", o.cfg.Index, name)
+			return nil, 0, connector.Permanentf(nil, "index %s has no sortable field %s: a key field must be a number, a date or a keyword", o.cfg.Index, name)
 		}
 		if types := slices.Sorted(maps.Keys(caps.Fields[field])); !sortTogether(types) {
-			return nil, 0, database.Permanent(nil, "key field %s has different types in the indexes of %s (%s); read these indexes as separate tables", name, o.cfg.Index, strings.Join(types, ", "))
+			return nil, 0, connector.Permanentf(nil, "key field %s has different types in the indexes of %s (%s); read these indexes as separate tables", name, o.cfg.Index, strings.Join(types, ", "))
 		}
 		quoted := string(jsonformat.AppendString(nil, []byte(field)))
 		order, there = append(order, `{`+quoted+`:"asc"}`), append(there, `{"exists":{"field":`+quoted+`}}`)
@@ -103,7 +103,7 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 		return nil, 0, err
 	}
 	if keyless > 0 {
-		return nil, 0, database.Permanent(nil, "cannot read %d documents in index %s because they have no sortable value for the key %q; choose a key that every document has (keyword values longer than ignore_above count as missing)", keyless, o.cfg.Index, o.cfg.Key)
+		return nil, 0, connector.Permanentf(nil, "cannot read %d documents in index %s because they have no sortable value for the key %q; choose a key that every document has (keyword values longer than ignore_above count as missing)", keyless, o.cfg.Index, o.cfg.Key)
 	}
 	o.rows = newReader(o.cfg.Index, o.cfg.Schema)
 	o.path = index + "/_search?" + o.rows.only() // filter_path would round numbers
@@ -128,12 +128,12 @@ func (o *ordered) Ask(_ context.Context, after []string, _, _ int) error {
 	}
 	for _, text := range after {
 		if !json.Valid([]byte(text)) {
-			return database.Permanent(nil, "invalid position %q in index %s", text, o.cfg.Index)
+			return connector.Permanentf(nil, "invalid position %q in index %s", text, o.cfg.Index)
 		}
 		o.after = append(o.after, json.RawMessage(text))
 	}
 	if len(after) > 0 && len(after) != len(o.cfg.Key) {
-		return database.Permanent(nil, "the stored position %q does not match the key %q", after, o.cfg.Key)
+		return connector.Permanentf(nil, "the stored position %q does not match the key %q", after, o.cfg.Key)
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func (o *ordered) turn() error {
 		return o.cfg.Server.unexpected(err, answer)
 	}
 	if o.pages.scrollID = a.ScrollID; a.TimedOut {
-		return &database.Fault{Text: "the search of index " + o.cfg.Index + " timed out"}
+		return &connector.Fault{Text: "the search of index " + o.cfg.Index + " timed out"}
 	}
 	if err := a.Shards.complete(o.cfg.Index); err != nil {
 		return err
@@ -200,7 +200,7 @@ func (o *ordered) turn() error {
 		o.held = tied
 	}
 	if len(tied) >= pageRows {
-		return database.Permanent(nil, "at least %d documents in index %s have the same key (%s); choose a key that is unique", pageRows, o.cfg.Index, last)
+		return connector.Permanentf(nil, "at least %d documents in index %s have the same key (%s); choose a key that is unique", pageRows, o.cfg.Index, last)
 	}
 	return nil
 }

@@ -24,7 +24,6 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/weirstream/weir/platform/base/httpclient"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
@@ -120,7 +119,7 @@ func (s *Server) ask(ctx context.Context, method, path string, body []byte) ([]b
 	}
 	r, err := http.NewRequestWithContext(ctx, method, address+path, bytes.NewReader(body))
 	if err != nil {
-		return nil, database.Permanent(err, "%s: cannot create the request: %v", address, err)
+		return nil, connector.Permanentf(err, "%s: cannot create the request: %v", address, err)
 	}
 	r.Header.Set("Content-Type", "application/json")
 	if packed {
@@ -143,7 +142,7 @@ func (s *Server) ask(ctx context.Context, method, path string, body []byte) ([]b
 	case a.StatusCode >= 300:
 		return nil, s.refusal(address, a.StatusCode, text)
 	case err != nil:
-		return nil, &database.Fault{Text: fmt.Sprintf("%s: %v", address, err), Err: err}
+		return nil, &connector.Fault{Text: fmt.Sprintf("%s: %v", address, err), Err: err}
 	}
 	return text, nil
 }
@@ -159,13 +158,13 @@ func unreached(address string, err error) error {
 	case errors.Is(err, connector.ErrPermanent), errors.Is(err, context.Canceled):
 		return err
 	case errors.As(err, &stranger):
-		return database.Permanent(err, "the certificate of %s is signed by an unknown authority; set the ca option to the CA certificate", address)
+		return connector.Permanentf(err, "the certificate of %s is signed by an unknown authority; set the ca option to the CA certificate", address)
 	case errors.As(err, &other):
-		return database.Permanent(err, "the certificate of %s does not match the host name: %v", address, err)
+		return connector.Permanentf(err, "the certificate of %s does not match the host name: %v", address, err)
 	case strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
-		return database.Permanent(err, "%s does not use TLS: change the URL to http://", address)
+		return connector.Permanentf(err, "%s does not use TLS: change the URL to http://", address)
 	}
-	return &database.Fault{Text: fmt.Sprintf("cannot connect to %s: %v", address, err), Err: err}
+	return &connector.Fault{Text: fmt.Sprintf("cannot connect to %s: %v", address, err), Err: err}
 }
 
 // reason is the server's own description of an error.
@@ -220,15 +219,15 @@ func (s *Server) refusal(address string, code int, text []byte) error {
 	var err error
 	switch {
 	case connector.TransientStatus(code) || why.transient():
-		err = &database.Fault{Text: fmt.Sprintf("%s returned status %d: %s", address, code, why)}
+		err = &connector.Fault{Text: fmt.Sprintf("%s returned status %d: %s", address, code, why)}
 	case code == http.StatusUnauthorized && s.Login == "":
-		err = database.Permanent(nil, "%s requires authentication: set username and password, or api_key", address)
+		err = connector.Permanentf(nil, "%s requires authentication: set username and password, or api_key", address)
 	case code == http.StatusUnauthorized:
-		err = database.Permanent(nil, "authentication failed for %s at %s: check the password or API key", s.User, address)
+		err = connector.Permanentf(nil, "authentication failed for %s at %s: check the password or API key", s.User, address)
 	case code == http.StatusForbidden:
-		err = database.Permanent(nil, "permission denied for %s at %s: %s", cmp.Or(s.User, "the anonymous user"), address, why)
+		err = connector.Permanentf(nil, "permission denied for %s at %s: %s", cmp.Or(s.User, "the anonymous user"), address, why)
 	default:
-		err = database.Permanent(nil, "%s returned status %d: %s", address, code, why)
+		err = connector.Permanentf(nil, "%s returned status %d: %s", address, code, why)
 	}
 	return &status{err, code}
 }
@@ -246,7 +245,7 @@ func (s *Server) greet(ctx context.Context) (string, error) {
 		Version struct{ Number, Distribution string }
 	}
 	if json.Unmarshal(text, &about) != nil || about.Version.Number == "" {
-		return "", database.Permanent(nil, "the server at %s is neither Elasticsearch nor OpenSearch", s.Addresses[0])
+		return "", connector.Permanentf(nil, "the server at %s is neither Elasticsearch nor OpenSearch", s.Addresses[0])
 	}
 	name := "Elasticsearch"
 	if about.Version.Distribution == "opensearch" {

@@ -113,7 +113,7 @@ func (l *link) Number(t *connector.Transaction, part int) {
 func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements, error) {
 	to, err := newAddresser(l.cfg, rows)
 	if err != nil {
-		return nil, database.Permanent(err, "index %s: %v", l.cfg.Index, err)
+		return nil, connector.Permanentf(err, "index %s: %v", l.cfg.Index, err)
 	}
 	s := &statements{link: l, addresser: to, encoder: jsonformat.NewEncoder(rows).KeepFractions(), path: "/_bulk" + answerOnly, stamped: rows.Index(timestamp) >= 0}
 	if to.index.fixed() {

@@ -236,7 +236,7 @@ func TestTheFilesOfAPositionWithoutALedgerAreChecked(t *testing.T) {
 }
 
 func TestAFileThatIsReplacedWhileItIsReadAddsNoRows(t *testing.T) {
-	const rows = 2 * maxBatchRows
+	const rows = 2 * connector.MaxBatchRows
 	for name, p := range places(t) {
 		cfg := SourceConfig{Watch: time.Hour}
 		p.put("a.json", jsonLines(0, rows))

@@ -126,7 +126,7 @@ func TestReadingGoesOnBehindAnyPosition(t *testing.T) {
 		_, _, positions := readAll(t, s, name, nil)
 		for i, p := range positions {
 			rows, _, _ := readAll(t, s, name, p)
-			if want := wantRows(min((i+1)*maxBatchRows, n), n); !slices.Equal(rows, want) {
+			if want := wantRows(min((i+1)*connector.MaxBatchRows, n), n); !slices.Equal(rows, want) {
 				t.Errorf("%s behind %s: %d rows, want %d", name, p, len(rows), len(want))
 			}
 		}

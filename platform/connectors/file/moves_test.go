@@ -141,7 +141,7 @@ func TestMovedFilesAreReadOnce(t *testing.T) {
 }
 
 func TestAFileMovesWhileItIsRead(t *testing.T) {
-	const rows = 2*maxBatchRows + 1
+	const rows = 2*connector.MaxBatchRows + 1
 	d := &directory{T: t, path: t.TempDir()}
 	s := sourceOf(t, "json", SourceConfig{Path: d.path, Watch: time.Millisecond})
 	d.write("a.json", jsonLines(0, rows))
@@ -155,7 +155,7 @@ func TestAFileMovesWhileItIsRead(t *testing.T) {
 
 func TestAFileIsCopiedAndTruncatedWhileItIsRead(t *testing.T) {
 	t.Parallel()
-	const rows = 50 * maxBatchRows // more than the reader buffers
+	const rows = 50 * connector.MaxBatchRows // more than the reader buffers
 	d := &directory{T: t, path: t.TempDir()}
 	d.write("log", jsonLines(0, rows))
 	f := databasetest.Follow(t, sourceOf(t, "json", SourceConfig{Path: d.path, Watch: time.Hour}), nil)

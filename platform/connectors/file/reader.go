@@ -237,7 +237,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	begin, at := int64(0), int64(0)
 	begin, _ = r.text.Position()
 	limit := fetchsize.From(ctx)
-	for taken := 0; taken < maxBatchRows && at-begin < maxBatchBytes && !limit.Reached(taken); taken++ {
+	for taken := 0; taken < connector.MaxBatchRows && at-begin < connector.MaxBatchBytes && !limit.Reached(taken); taken++ {
 		rec, err := r.text.Next()
 		at, _ = r.text.Position()
 		if errors.Is(err, context.Canceled) { // of a wait for standard input

@@ -29,12 +29,7 @@ import (
 // Stdio as a path means standard input or output.
 const Stdio = "-"
 
-// Limits of reading.
-const (
-	maxFiles      = 10_000
-	maxBatchRows  = 4096
-	maxBatchBytes = 1 << 20
-)
+const maxFiles = 10_000
 
 // SourceConfig says what a source reads and how.
 type SourceConfig struct {

@@ -111,7 +111,7 @@ func (r *tableReader) Next(ctx context.Context) (connector.Fetch, error) {
 	var fetch connector.Fetch
 	r.start = r.rows.Place()
 	limit := fetchsize.From(ctx)
-	for r.broken == nil && r.builder.Len() < maxBatchRows && fetch.Bytes < maxBatchBytes && len(fetch.Rejected) < stepRows && !limit.Reached(r.builder.Len()) {
+	for r.broken == nil && r.builder.Len() < connector.MaxBatchRows && fetch.Bytes < connector.MaxBatchBytes && len(fetch.Rejected) < stepRows && !limit.Reached(r.builder.Len()) {
 		before := r.builder.Len()
 		err := r.rows.Read(r.builder, min(stepRows, limit.Room(before)), func(bad format.BadRow) {
 			fetch.Rejected = append(fetch.Rejected, r.reject(bad))

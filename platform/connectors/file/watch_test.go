@@ -97,7 +97,7 @@ func TestEachFileIsReadOnceWhateverHappensToItsReaders(t *testing.T) {
 				for range random.IntN(4) {
 					rows := 1 + random.IntN(5)
 					if round == 3 {
-						rows = 2*maxBatchRows + 100 // read in several fetches
+						rows = 2*connector.MaxBatchRows + 100 // read in several fetches
 					}
 					file := fmt.Sprintf("%02d/%d.jsonl", random.IntN(3), random.Uint32())
 					if random.IntN(3) == 0 {

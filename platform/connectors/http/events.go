@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
@@ -38,7 +38,7 @@ func (a *asker) events(ctx context.Context, place string) (messaging.Inbox, erro
 	if kind := answer.Header.Get("Content-Type"); answer.StatusCode == http.StatusOK && !strings.HasPrefix(kind, "text/event-stream") {
 		end()
 		_ = answer.Body.Close()
-		return nil, database.Permanent(nil, "the response has content type %q instead of text/event-stream; to poll the URL, set an interval (poll_interval: 10s)", kind)
+		return nil, connector.Permanentf(nil, "the response has content type %q instead of text/event-stream; to poll the URL, set an interval (poll_interval: 10s)", kind)
 	}
 	return &events{asker: a, end: end, body: answer.Body, lines: bufio.NewReaderSize(&lineFeeds{from: answer.Body}, 64<<10), place: place}, nil
 }
@@ -74,7 +74,7 @@ func (e *events) Receive(ctx context.Context) (messaging.Message, error) {
 				e.data = append(e.data, '\n')
 			}
 			if e.data, some = append(e.data, value...), true; len(e.data) > maxEvent {
-				return messaging.Message{}, database.Permanent(nil, "%s sent an event larger than %d MiB", e.host, maxEvent>>20)
+				return messaging.Message{}, connector.Permanentf(nil, "%s sent an event larger than %d MiB", e.host, maxEvent>>20)
 			}
 		case "id":
 			if id := string(value); validHeaderValue(id) { // it is sent back as Last-Event-ID

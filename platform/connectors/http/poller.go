@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
@@ -151,7 +151,7 @@ func (p *poller) keepDifference() {
 func (p *poller) keepNewRows() error {
 	hasCursor := func(row json.RawMessage) bool { _, ok := member(row, p.after); return ok }
 	if p.place == "" && p.listed && !slices.ContainsFunc(p.answer, hasCursor) {
-		return database.Permanent(nil, "no row in the response from %s has a value for the cursor field %s; set cursor_field to the field that supplies the value for %s", p.host, p.after, placeholder)
+		return connector.Permanentf(nil, "no row in the response from %s has a value for the cursor field %s; set cursor_field to the field that supplies the value for %s", p.host, p.after, placeholder)
 	}
 	if !p.listed && !hasCursor(p.answer[0]) { // an error page, which must not replace the previous rows
 		digest := digestOf(p.answer[0])

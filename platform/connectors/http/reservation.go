@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/platform/base/memory"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 const (
@@ -27,7 +27,7 @@ func (r *reservation) resize(bytes int64) error {
 	if bytes <= r.bytes {
 		r.account.Release(r.bytes - bytes)
 	} else if err := r.account.Reserve(bytes - r.bytes); err != nil {
-		return database.Permanent(err, "cannot buffer the response: %v", err)
+		return connector.Permanentf(err, "cannot buffer the response: %v", err)
 	}
 	r.bytes = bytes
 	return nil
@@ -56,7 +56,7 @@ func (p *poller) readBody(from io.Reader) ([]byte, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", p.host, err)
 	case len(body) > maxPolled:
-		return nil, database.Permanent(nil, "the response from %s exceeds %d MiB; request fewer rows at a time", p.host, maxPolled>>20)
+		return nil, connector.Permanentf(nil, "the response from %s exceeds %d MiB; request fewer rows at a time", p.host, maxPolled>>20)
 	}
 	return body, nil
 }

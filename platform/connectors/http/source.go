@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -89,7 +88,7 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 			}
 			if connector.CallerOf(ctx).Once && p.lacking != "" { // an interactive caller is waiting for the error
 				p.Close()
-				return nil, database.Permanent(nil, "the response has no field %s; set the items option to the path of the array that contains the rows", p.lacking)
+				return nil, connector.Permanentf(nil, "the response has no field %s; set the items option to the path of the array that contains the rows", p.lacking)
 			}
 			return p, nil
 		}
@@ -124,7 +123,7 @@ func (a *asker) ask(ctx context.Context, at string, more ...string) (*http.Respo
 	if meaning(answer.StatusCode) == later {
 		return nil, said
 	}
-	return nil, database.Permanent(said, "%v", said)
+	return nil, connector.Permanentf(said, "%v", said)
 }
 
 func normalizeSource(s connector.Settings, _ *schema.Schema) {

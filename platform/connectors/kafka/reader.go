@@ -17,9 +17,6 @@ import (
 	"github.com/weirstream/weir/platform/record/recordmeta"
 )
 
-// maxBatchRows limits the rows that a reader returns per batch.
-const maxBatchRows = 4096
-
 // reader reads one partition.
 type reader struct {
 	*Source
@@ -211,7 +208,7 @@ func (r *reader) turn(ctx context.Context) error {
 // decode converts the records of the current page to rows.
 func (r *reader) decode(fetch *connector.Fetch, limit *fetchsize.Limit) error {
 	var rec entry
-	for r.builder.Len() < maxBatchRows && !limit.Reached(r.builder.Len()) {
+	for r.builder.Len() < connector.MaxBatchRows && !limit.Reached(r.builder.Len()) {
 		if room := min(int(r.page.left), limit.Room(r.builder.Len())); r.runs.Due(room) && r.decodeRun(fetch, room) {
 			continue
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/eclipse/paho.golang/paho"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
@@ -69,13 +69,13 @@ func (r reasonError) permanent() bool {
 
 // explain classifies an error and adds the broker's address.
 func (b *broker) explain(err error) error {
-	return database.Explain(err, b.address, func(err error) error {
+	return outage.Explain(err, b.address, func(err error) error {
 		var r reasonError
 		switch {
 		case errors.Is(err, paho.ErrInvalidArguments): // the broker lacks a feature, such as QoS 1 or retained messages
-			return database.Permanent(err, "MQTT broker %s: %v", b.address, err)
+			return connector.Permanentf(err, "MQTT broker %s: %v", b.address, err)
 		case errors.As(err, &r):
-			return &database.Fault{Text: fmt.Sprintf("MQTT broker %s: %v", b.address, err), Err: err, Permanent: r.permanent()}
+			return &connector.Fault{Text: fmt.Sprintf("MQTT broker %s: %v", b.address, err), Err: err, Permanent: r.permanent()}
 		}
 		return nil
 	})

@@ -15,7 +15,8 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 	"github.com/eclipse/paho.golang/paho"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 const (
@@ -51,7 +52,7 @@ func (b *broker) connect(ctx context.Context, o clientOptions) (*client, error) 
 	defer cancel()
 	socket, err := b.dial(ctx, "tcp", b.address)
 	if err != nil {
-		return nil, b.explain(database.Unreachable{Err: err})
+		return nil, b.explain(outage.Unreachable{Err: err})
 	}
 	conn := socket
 	if b.tls != nil {
@@ -93,7 +94,7 @@ func (b *broker) connectError(connack *paho.Connack, err error) error {
 	}
 	reason := reasonError{connack.ReasonCode, (&packets.Connack{ReasonCode: connack.ReasonCode}).Reason()}
 	if reason.code == packets.ConnackBadUsernameOrPassword || reason.code == packets.ConnackNotAuthorized {
-		return database.Permanent(reason, "authentication failed for user %q at MQTT broker %s: check the username and password", b.user, b.address)
+		return connector.Permanentf(reason, "authentication failed for user %q at MQTT broker %s: check the username and password", b.user, b.address)
 	}
 	return b.explain(reason)
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/eclipse/paho.golang/paho"
 
 	"github.com/weirstream/weir/platform/base/memory"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -103,7 +102,7 @@ func (s *subscription) open(ctx context.Context, from messaging.StartPosition) (
 		if s.onLoss == connector.FailOnLoss {
 			// Discard the new session, or the next attempt would resume it and miss the loss.
 			c.disconnect(&paho.Disconnect{Properties: &paho.DisconnectProperties{SessionExpiryInterval: new(uint32)}})
-			return nil, database.Unrecoverable(lost)
+			return nil, connector.Unrecoverable(lost)
 		}
 		s.log.Warn("the MQTT session was lost", "error", lost)
 		s.gap = lost

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 var errNoTable = errors.New("table not found")
@@ -52,7 +52,7 @@ func (l *link) describe(ctx context.Context, c *conn) (*table, error) {
 		if c.broken {
 			return nil, err
 		}
-		return nil, database.Permanent(err, "user %q cannot create table %s: %v; have an administrator run: %s", l.cfg.Server.User, l.cfg.Table, err, statement)
+		return nil, connector.Permanentf(err, "user %q cannot create table %s: %v; have an administrator run: %s", l.cfg.Server.User, l.cfg.Table, err, statement)
 	}
 	return l.cfg.Server.describe(ctx, c, l.cfg.Table)
 }

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format/charset"
 )
 
@@ -39,13 +39,13 @@ var characterSets = map[string]string{"": "", "utf8": "", "utf8mb3": "", "utf8mb
 func (c *column) checkCapturable() error {
 	switch {
 	case c.class == shapes:
-		return database.Permanent(nil, "column %s has type %s, which cannot be read from the binlog as a string; declare the column as BYTES", c.name, c.full)
+		return connector.Permanentf(nil, "column %s has type %s, which cannot be read from the binlog as a string; declare the column as BYTES", c.name, c.full)
 	case strings.HasSuffix(c.full, "COMPRESSED*/"):
-		return database.Permanent(nil, "column %s has type %s, which cannot be read from the binlog; remove the column from the source, or change the column's type", c.name, c.full)
+		return connector.Permanentf(nil, "column %s has type %s, which cannot be read from the binlog; remove the column from the source, or change the column's type", c.name, c.full)
 	case c.virtual:
-		return database.Permanent(nil, "column %s is a virtual generated column, which cannot be read from the binlog; remove the column from the source", c.name)
+		return connector.Permanentf(nil, "column %s is a virtual generated column, which cannot be read from the binlog; remove the column from the source", c.name)
 	case c.chars == "utf32":
-		return database.Permanent(nil, "column %s uses the character set utf32, which cannot be read from the binlog; remove the column from the source, or convert the column to utf8mb4", c.name)
+		return connector.Permanentf(nil, "column %s uses the character set utf32, which cannot be read from the binlog; remove the column from the source, or convert the column to utf8mb4", c.name)
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func newReader(d *definition, kind byte, meta uint16, mapping repertoire) (*read
 	if decoder, err := charset.NewDecoder(name); err == nil {
 		r.chars = decoder
 	} else if mapping == nil {
-		return nil, database.Permanent(err, "column %s uses the character set %s in the binlog, but not in the table's current definition; take a new snapshot with --backfill", d.Name, d.Charset)
+		return nil, connector.Permanentf(err, "column %s uses the character set %s in the binlog, but not in the table's current definition; take a new snapshot with --backfill", d.Name, d.Charset)
 	}
 	return r, nil
 }

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // master describes a server from the perspective of a binlog client.
@@ -83,15 +83,15 @@ func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
 	m := &master{maria: strings.Contains(set["version"], "MARIADB"), id: strings.ToLower(set["server_uuid"]), gtids: set["gtid_mode"] == "ON", repertoires: map[string]repertoire{}}
 	switch {
 	case set["log_bin"] == "OFF":
-		return nil, database.Permanent(nil, "the binlog is disabled on the server at %s; restart the server with log_bin = ON, binlog_format = ROW and a server_id", s.Address())
+		return nil, connector.Permanentf(nil, "the binlog is disabled on the server at %s; restart the server with log_bin = ON, binlog_format = ROW and a server_id", s.Address())
 	case set["binlog_storage_engine"] != "":
-		return nil, database.Permanent(nil, "the server at %s has binlog_storage_engine = %s, but CDC requires binlog files; restart the server without that option",
+		return nil, connector.Permanentf(nil, "the server at %s has binlog_storage_engine = %s, but CDC requires binlog files; restart the server without that option",
 			s.Address(), set["binlog_storage_engine"])
 	case set["binlog_format"] != "ROW" && set["binlog_format"] != "":
-		return nil, database.Permanent(nil, "the server at %s has binlog_format = %s, but CDC requires ROW; run SET GLOBAL binlog_format = 'ROW' (in a managed service, change its "+
+		return nil, connector.Permanentf(nil, "the server at %s has binlog_format = %s, but CDC requires ROW; run SET GLOBAL binlog_format = 'ROW' (in a managed service, change its "+
 			"parameters) and reconnect all clients that write to the database", s.Address(), set["binlog_format"])
 	case !strings.HasPrefix(set["binlog_row_image"], "FULL") && set["binlog_row_image"] != "":
-		return nil, database.Permanent(nil, "the server at %s has binlog_row_image = %s, but CDC requires FULL; run SET GLOBAL binlog_row_image = 'FULL'", s.Address(), set["binlog_row_image"])
+		return nil, connector.Permanentf(nil, "the server at %s has binlog_row_image = %s, but CDC requires FULL; run SET GLOBAL binlog_row_image = 'FULL'", s.Address(), set["binlog_row_image"])
 	}
 	rows, err := c.all(ctx, "SELECT ID, CHARACTER_SET_NAME FROM "+collationTable)
 	if err != nil {
@@ -141,7 +141,7 @@ func (s *Server) checkFilters(f binlogFilters, t *table) error {
 		return slices.ContainsFunc(strings.Split(list, ","), func(name string) bool { return strings.EqualFold(name, t.schema) })
 	}
 	if f.only != "" && !listed(f.only) || f.only == "" && listed(f.ignored) {
-		return database.Permanent(nil, "the server at %s does not write changes in database %s to the binlog; change the server's binlog_do_db and binlog_ignore_db options", s.Address(), t.schema)
+		return connector.Permanentf(nil, "the server at %s does not write changes in database %s to the binlog; change the server's binlog_do_db and binlog_ignore_db options", s.Address(), t.schema)
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (s *Server) standing(ctx context.Context, c *conn, m *master) (at spot, err
 	}
 	rows, err := binlogStatus(ctx, c)
 	if numberOf(err) == needsPrivilege {
-		return at, database.Permanent(err, "user %q is not allowed to read the binlog position; run GRANT REPLICATION CLIENT, REPLICATION SLAVE ON *.* TO %s", s.User, text(s.User))
+		return at, connector.Permanentf(err, "user %q is not allowed to read the binlog position; run GRANT REPLICATION CLIENT, REPLICATION SLAVE ON *.* TO %s", s.User, text(s.User))
 	}
 	if err != nil || len(rows) == 0 {
 		return at, s.explain(err)

@@ -78,7 +78,7 @@ func (s *mirrorSession) setUp(ctx context.Context) error {
 	}
 	for _, sql := range statements {
 		if err := s.Run(ctx, sql); numberOf(err) == databaseDenied {
-			return database.Permanent(err, "user %q cannot create the tables of database %s; have an administrator run: GRANT ALL ON %[2]s.* TO %s",
+			return connector.Permanentf(err, "user %q cannot create the tables of database %s; have an administrator run: GRANT ALL ON %[2]s.* TO %s",
 				s.cfg.Server.User, quote(s.options.Schema), text(s.cfg.Server.User))
 		} else if err != nil {
 			return err
@@ -99,7 +99,7 @@ func (s *mirrorSession) Begin(ctx context.Context) error {
 			return err
 		}
 		if s.locked = string(rows[0][0]) == "1"; !s.locked {
-			return &database.Fault{Text: fmt.Sprintf("another connection is writing database %s; find it with SELECT IS_USED_LOCK(%s)", s.options.Schema, s.lockName())}
+			return &connector.Fault{Text: fmt.Sprintf("another connection is writing database %s; find it with SELECT IS_USED_LOCK(%s)", s.options.Schema, s.lockName())}
 		}
 	}
 	return s.link.Begin(ctx)

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/mirrorsink"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // mirrorWriter implements mirrorsink.TableWriter.
@@ -31,7 +32,7 @@ func (s *mirrorSession) PlanTable(ctx context.Context, name Name, rows *schema.S
 		return nil, err
 	}
 	if !t.atomic {
-		return nil, database.Permanent(nil, "table %s uses the engine %s, which does not support transactions; run ALTER TABLE %[1]s ENGINE = InnoDB", t.name, t.engine)
+		return nil, connector.Permanentf(nil, "table %s uses the engine %s, which does not support transactions; run ALTER TABLE %[1]s ENGINE = InnoDB", t.name, t.engine)
 	}
 	l := &link{linkConn: s.linkConn, cfg: &SinkConfig{Server: s.cfg.Server, Table: name, Schema: rows, Key: key}, table: t, mirrors: true}
 	planned, err := newStatements(l, rows, key)

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -76,13 +75,13 @@ func (l *logReader) checkReplication(ctx context.Context, c *conn) error {
 	fix := fmt.Sprintf("read from the primary, or restart the server with %s = ON", now.setting)
 	switch {
 	case now.galera && !now.logs:
-		return database.Permanent(nil, "the server at %s is a Galera node that omits the changes of other nodes from its binlog; restart it with %s = ON", address, now.setting)
+		return connector.Permanentf(nil, "the server at %s is a Galera node that omits the changes of other nodes from its binlog; restart it with %s = ON", address, now.setting)
 	case !l.Any(func(r *tableReader) bool { return now.replicates(r.table) }):
 	case known && slices.ContainsFunc(now.Applied, func(at string) bool { return !slices.Contains(was.Applied, at) }):
 		return lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
 			"the server at %s has replicated changes while %s was OFF, so its binlog does not contain them; %s", address, now.setting, fix)})
 	case !known && !now.logs && now.running && now.behind:
-		return database.Permanent(nil, "the server at %s is a replica with %s = OFF, so its binlog does not contain replicated changes; %s, and take a new snapshot", address, now.setting, fix)
+		return connector.Permanentf(nil, "the server at %s is a replica with %s = OFF, so its binlog does not contain replicated changes; %s, and take a new snapshot", address, now.setting, fix)
 	}
 	if l.at.Unlogged, l.replicationChecked = nil, time.Now(); !now.logs {
 		l.at.Unlogged = &now.unloggedReplication

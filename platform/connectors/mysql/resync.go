@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/connectors/shared/cdc"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -63,7 +63,7 @@ func (r *tableReader) PlanChunk(c *cdc.Chunk) (_ func(context.Context) error, er
 
 // beginChunk takes a snapshot, and returns the end of the binlog at its time, which must not precede from.
 func (s *Server) beginChunk(ctx context.Context, c *conn, m *master, from spot) (end spot, err error) {
-	for retry := (backoff.Policy{Initial: time.Millisecond, Max: time.Second, Timeout: database.Patience}).Start(); ; {
+	for retry := (backoff.Policy{Initial: time.Millisecond, Max: time.Second, Timeout: outage.Timeout}).Start(); ; {
 		if _, err = c.run(ctx, "START TRANSACTION WITH CONSISTENT SNAPSHOT"); err == nil {
 			end, err = s.standing(ctx, c, m)
 		}
@@ -71,7 +71,7 @@ func (s *Server) beginChunk(ctx context.Context, c *conn, m *master, from spot) 
 			return end, err
 		}
 		if !retry.Wait(ctx) {
-			return end, &database.Fault{Text: fmt.Sprintf("the server at %s answers queries from an earlier state than that of its binlog", s.Address()), Err: ctx.Err()}
+			return end, &connector.Fault{Text: fmt.Sprintf("the server at %s answers queries from an earlier state than that of its binlog", s.Address()), Err: ctx.Err()}
 		}
 	}
 }

@@ -127,7 +127,7 @@ func (o *ordered) query(after []string, split, splits int) (string, error) {
 	}
 	if after != nil {
 		if len(after) != len(o.key) {
-			return "", database.Permanent(nil, "the stored scan position %q does not match the key columns of table %s", after, o.cfg.Table)
+			return "", connector.Permanentf(nil, "the stored scan position %q does not match the key columns of table %s", after, o.cfg.Table)
 		}
 		where = append(where, o.behind(after))
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 const (
@@ -57,7 +59,7 @@ func (s *Server) connectHost(ctx context.Context, multiStatements bool) (*conn, 
 	}
 	cfg.DialFunc = func(ctx context.Context, network, address string) (_ net.Conn, err error) {
 		if c.socket, err = s.Dial(ctx, network, address); err != nil {
-			return nil, database.Unreachable{Err: err}
+			return nil, outage.Unreachable{Err: err}
 		}
 		return c.socket, nil
 	}
@@ -75,7 +77,7 @@ func (s *Server) connectHost(ctx context.Context, multiStatements bool) (*conn, 
 		return c, nil
 	}
 	if c.socket != nil && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil { // other servers wait for the client to send first
-		return nil, &database.Fault{Text: fmt.Sprintf("the server at %s sent no MySQL or MariaDB handshake within %s; check the port", s.Address(), connectFor), Err: err}
+		return nil, &connector.Fault{Text: fmt.Sprintf("the server at %s sent no MySQL or MariaDB handshake within %s; check the port", s.Address(), connectFor), Err: err}
 	}
 	return nil, s.explain(err)
 }
@@ -116,7 +118,7 @@ func numberOf(err error) uint16 {
 }
 
 // explain describes an error in terms of the user's options.
-func (s *Server) explain(err error) error { return database.Explain(err, s.Address(), s.said) }
+func (s *Server) explain(err error) error { return outage.Explain(err, s.Address(), s.said) }
 
 // said explains the errors that the server returns.
 func (s *Server) said(err error) error {
@@ -129,22 +131,22 @@ func (s *Server) said(err error) error {
 	}
 	switch e.Number {
 	case accessDenied:
-		return database.Permanent(err, "authentication failed at %s for user %q; check the password (%s)", s.Address(), s.User, e.Message)
+		return connector.Permanentf(err, "authentication failed at %s for user %q; check the password (%s)", s.Address(), s.User, e.Message)
 	case hostNotAllowed:
-		return database.Permanent(err, "the database at %s rejected the connection from user %q: %s", s.Address(), s.User, e.Message)
+		return connector.Permanentf(err, "the database at %s rejected the connection from user %q: %s", s.Address(), s.User, e.Message)
 	case databaseDenied:
-		return database.Permanent(err, "user %q has no access to database %q at %s, or the database does not exist", s.User, s.Database, s.Address())
+		return connector.Permanentf(err, "user %q has no access to database %q at %s, or the database does not exist", s.User, s.Database, s.Address())
 	case noSuchDatabase:
-		return database.Permanent(err, "database %q does not exist at %s", s.Database, s.Address())
+		return connector.Permanentf(err, "database %q does not exist at %s", s.Database, s.Address())
 	case tableDenied, columnDenied, needsPrivilege:
-		return database.Permanent(err, "permission denied for user %q: %s", s.User, e.Message)
+		return connector.Permanentf(err, "permission denied for user %q: %s", s.User, e.Message)
 	case statementsNotLogged:
-		return database.Permanent(err, "the server at %s uses statement-based binary logging; run SET GLOBAL binlog_format = 'ROW' (%s)", s.Address(), e.Message)
+		return connector.Permanentf(err, "the server at %s uses statement-based binary logging; run SET GLOBAL binlog_format = 'ROW' (%s)", s.Address(), e.Message)
 	}
 	if e.Number == deadlock {
 		err = errors.Join(err, database.ErrTransactionConflict)
 	}
 	text := fmt.Sprintf("database at %s: %s (%d)", s.Address(), e.Message, e.Number)
 	overloaded := e.Number == tooManyUserConnections || e.Number == userLimitReached || e.Number == tooManyPrepared
-	return &database.Fault{Text: text, Err: err, Permanent: !overloaded && strings.HasPrefix(string(e.SQLState[:]), "42")}
+	return &connector.Fault{Text: text, Err: err, Permanent: !overloaded && strings.HasPrefix(string(e.SQLState[:]), "42")}
 }

@@ -98,7 +98,7 @@ func (l *link) Open(ctx context.Context) error {
 		l.table, err = l.describe(ctx, c)
 	}
 	if err == nil && l.cfg.Guarantee == connector.ExactlyOnce && !l.table.atomic {
-		err = database.Permanent(nil, "table %s uses the engine %s, which does not support transactions; run ALTER TABLE %s ENGINE = InnoDB, or use %s", l.table.name, l.table.engine, l.table.name, connector.AtLeastOnce)
+		err = connector.Permanentf(nil, "table %s uses the engine %s, which does not support transactions; run ALTER TABLE %s ENGINE = InnoDB, or use %s", l.table.name, l.table.engine, l.table.name, connector.AtLeastOnce)
 	}
 	if err != nil {
 		c.hangUp()
@@ -129,7 +129,7 @@ func (l *link) Plan(ctx context.Context, rows *schema.Schema) (database.Statemen
 	}
 	switch numberOf(err) {
 	case tableDenied, columnDenied:
-		return nil, database.Permanent(err, "user %q is not allowed to write to table %s; run %s (%v)", l.cfg.Server.User, l.table.name, l.cfg.Server.grant(rights, l.table), err)
+		return nil, connector.Permanentf(err, "user %q is not allowed to write to table %s; run %s (%v)", l.cfg.Server.User, l.table.name, l.cfg.Server.grant(rights, l.table), err)
 	}
 	return s, l.cfg.Server.explain(err)
 }
@@ -153,7 +153,7 @@ func (l *link) MakeMarks(ctx context.Context) error {
 	}
 	_, err := l.conn.run(ctx, "CREATE TABLE IF NOT EXISTS "+marks+" "+marksColumns)
 	if numberOf(err) == tableDenied {
-		return database.Permanent(err, "user %q cannot create the checkpoint table %s; have an administrator run: CREATE TABLE %s %s; GRANT SELECT, INSERT, UPDATE ON %s TO %s",
+		return connector.Permanentf(err, "user %q cannot create the checkpoint table %s; have an administrator run: CREATE TABLE %s %s; GRANT SELECT, INSERT, UPDATE ON %s TO %s",
 			server.User, l.cfg.Marks, marks, marksColumns, marks, text(server.User))
 	}
 	return server.explain(err)

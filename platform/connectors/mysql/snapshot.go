@@ -31,7 +31,7 @@ func (s *Server) awaitVisible(ctx context.Context, c *conn, t *table, gtids stri
 	}
 	_, err := c.run(ctx, "LOCK TABLES "+t.name+" READ") // waits for the table's writers
 	if n := numberOf(err); n == databaseDenied || n == tableDenied {
-		return database.Permanent(err, "user %q needs permission to lock the table briefly before the initial snapshot; run %s", s.User, s.grant("LOCK TABLES", &table{name: quote(t.schema) + ".*"}))
+		return connector.Permanentf(err, "user %q needs permission to lock the table briefly before the initial snapshot; run %s", s.User, s.grant("LOCK TABLES", &table{name: quote(t.schema) + ".*"}))
 	}
 	if err == nil {
 		_, err = c.run(ctx, "UNLOCK TABLES")

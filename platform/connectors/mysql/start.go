@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/connectors/shared/cdc"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -117,13 +116,13 @@ func (r *tableReader) describe(ctx context.Context, c *conn) error {
 // useTable checks that the binlog reports the changes of a table, and plans how its rows are read.
 func (r *tableReader) useTable(ctx context.Context, c *conn, t *table) error {
 	if t.versioned {
-		return database.Permanent(errVersioned, "table %s: %v; run ALTER TABLE %[1]s DROP SYSTEM VERSIONING, or capture another table", t.name, errVersioned)
+		return connector.Permanentf(errVersioned, "table %s: %v; run ALTER TABLE %[1]s DROP SYSTEM VERSIONING, or capture another table", t.name, errVersioned)
 	}
 	if hasName(proxyEngines, t.engine) {
-		return database.Permanent(nil, "table %s uses the engine %s, whose rows can change without binlog events for the table; capture the underlying tables instead", t.name, t.engine)
+		return connector.Permanentf(nil, "table %s uses the engine %s, whose rows can change without binlog events for the table; capture the underlying tables instead", t.name, t.engine)
 	}
 	if !r.keyless() && !t.keyed(r.cfg.Key) {
-		return database.Permanent(nil, "table %s has no primary key or unique index whose columns are exactly (%s)", t.name, strings.Join(r.cfg.Key, ", "))
+		return connector.Permanentf(nil, "table %s has no primary key or unique index whose columns are exactly (%s)", t.name, strings.Join(r.cfg.Key, ", "))
 	}
 	if err := r.cfg.Collations.Check(t.name, t.nativeType); err != nil {
 		return err
@@ -231,7 +230,9 @@ type gapError struct {
 
 func (e gapError) Unwrap() error { return e.error }
 
-func lostChanges(lost *connector.DataLost) error { return gapError{database.Unrecoverable(lost), lost} }
+func lostChanges(lost *connector.DataLost) error {
+	return gapError{connector.Unrecoverable(lost), lost}
+}
 
 // Recover implements cdc.Driver.
 func (l *logReader) Recover(ctx context.Context, err error) error {

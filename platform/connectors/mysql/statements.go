@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // Limits of a statement.
@@ -60,7 +61,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			return nil, err
 		}
 		if c.made && !l.mirrors {
-			return nil, database.Permanent(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
+			return nil, connector.Permanentf(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
 		}
 		s.columns = append(s.columns, newEncoder(&f.Type, c))
 		s.columns[i].mirrors = l.mirrors
@@ -72,7 +73,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	}
 	for _, c := range t.columns {
 		if c.needed && rows.Index(c.name) < 0 {
-			return nil, database.Permanent(nil, "table %s requires a value for column %s, which has no default", t.name, c.name)
+			return nil, connector.Permanentf(nil, "table %s requires a value for column %s, which has no default", t.name, c.name)
 		}
 	}
 	s.insert = fmt.Sprintf("INSERT INTO %s (%s) VALUES ", t.name, quoteAll(rows.Names()))
@@ -85,7 +86,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	for _, name := range key {
 		at := rows.Index(name)
 		if at < 0 {
-			return nil, database.Permanent(nil, "the input columns %s do not include the key column %s", rows, name)
+			return nil, connector.Permanentf(nil, "the input columns %s do not include the key column %s", rows, name)
 		}
 		s.key, s.names, s.exact = append(s.key, at), append(s.names, quote(name)), append(s.exact, exact[name])
 	}
@@ -101,7 +102,7 @@ func (t *table) requireKey(key []string) error {
 	if t.keyed(key) {
 		return nil
 	}
-	return database.Permanent(nil, "upserts into table %s require a primary key or unique index whose columns are exactly (%s); run CREATE UNIQUE INDEX weir ON %s (%s)", t.name, strings.Join(key, ", "), t.name, quoteAll(key))
+	return connector.Permanentf(nil, "upserts into table %s require a primary key or unique index whose columns are exactly (%s); run CREATE UNIQUE INDEX weir ON %s (%s)", t.name, strings.Join(key, ", "), t.name, quoteAll(key))
 }
 
 // refresh adapts keyed statements to the table's current definition, once per transaction. Deletes depend on the types of the

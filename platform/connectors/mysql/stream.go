@@ -15,7 +15,6 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/weirstream/weir/platform/connectors/shared/cdc"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -215,13 +214,13 @@ func (s *Server) refused(packet []byte) error {
 	}
 	number, text := binary.LittleEndian.Uint16(packet[1:]), string(packet[9:])
 	if number == fatal && slices.ContainsFunc(binlogSettings, func(name string) bool { return strings.Contains(text, name) }) {
-		return database.Permanent(nil, "a setting keeps the server at %s from sending its binlog: %s; correct the setting and resume the pipeline, or apply it with --backfill", s.Address(), text)
+		return connector.Permanentf(nil, "a setting keeps the server at %s from sending its binlog: %s; correct the setting and resume the pipeline, or apply it with --backfill", s.Address(), text)
 	}
 	if number == fatal && !strings.Contains(text, "server_id") && !strings.Contains(text, "server_uuid") {
 		return lostChanges(&connector.DataLost{Split: changesSplit, Reason: "the binlog at the stored position is no longer available: " + text})
 	}
 	if number == needsPrivilege || number == accessDenied {
-		return database.Permanent(nil, "user %q is not allowed to read the binlog; run GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO %s (%s)", s.User, "'"+s.User+"'", text)
+		return connector.Permanentf(nil, "user %q is not allowed to read the binlog; run GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO %s (%s)", s.User, "'"+s.User+"'", text)
 	}
 	return fmt.Errorf("the server closed the binlog stream: %s (%d)", text, number)
 }

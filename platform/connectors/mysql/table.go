@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -134,14 +135,14 @@ type table struct {
 func (s *Server) describe(ctx context.Context, c *conn, name Name) (*table, error) {
 	named, err := s.named(name)
 	if err != nil {
-		return nil, database.Permanent(err, "%v", err)
+		return nil, connector.Permanentf(err, "%v", err)
 	}
 	rows, err := c.all(ctx, named.tableQuery())
 	if err != nil {
 		return nil, s.explain(err)
 	}
 	if len(rows) == 0 {
-		return nil, database.Permanent(errNoTable, "table %[2]s does not exist in database %[3]q at %[4]s, or user %[1]q has no access to it", s.User, name, named.schema, s.Address())
+		return nil, connector.Permanentf(errNoTable, "table %[2]s does not exist in database %[3]q at %[4]s, or user %[1]q has no access to it", s.User, name, named.schema, s.Address())
 	}
 	r := rows[0]
 	t := &table{zone: s.Zone, schema: string(r[0]), bare: string(r[1]), view: strings.Contains(string(r[2]), "VIEW"), engine: string(r[3]), atomic: string(r[5]) == "YES"}
@@ -220,7 +221,7 @@ func (t *table) find(f *schema.Field) (*column, error) {
 		return nil, database.NoColumn(t.name, f.Name, t.names())
 	}
 	if !c.fits(&f.Type) {
-		return nil, database.Permanent(nil, "column %s has type %s in table %s, which is incompatible with the pipeline's type %s", f.Name, c.full, t.name, sqltype.NameOf(f.Type))
+		return nil, connector.Permanentf(nil, "column %s has type %s in table %s, which is incompatible with the pipeline's type %s", f.Name, c.full, t.name, sqltype.NameOf(f.Type))
 	}
 	return c.as(f.Type.Kind), nil
 }
@@ -275,7 +276,7 @@ func (t *table) order(key []string) ([]place, error) {
 		key = own
 	}
 	if len(key) == 0 {
-		return nil, database.Permanent(nil, "%s has no primary key, so it cannot be scanned in key order; specify columns that uniquely identify a row (key: in a pipeline file, "+
+		return nil, connector.Permanentf(nil, "%s has no primary key, so it cannot be scanned in key order; specify columns that uniquely identify a row (key: in a pipeline file, "+
 			"PRIMARY KEY (…) NOT ENFORCED in SQL)", t.name)
 	}
 	places := make([]place, len(key))

@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/lazyregexp"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
@@ -70,11 +69,11 @@ func (c *client) bucketInfo(ctx context.Context, name string, options ...jetstre
 	info, err := c.info(ctx, bucketStream(name), options...)
 	switch {
 	case errors.Is(err, jetstream.ErrStreamNotFound):
-		return nil, database.Permanent(err, "bucket %q not found at %s: run nats kv ls to list the buckets", name, c.url)
+		return nil, connector.Permanentf(err, "bucket %q not found at %s: run nats kv ls to list the buckets", name, c.url)
 	case err != nil:
 		return nil, err
 	case info.Config.Mirror != nil:
-		return nil, database.Permanent(nil, "bucket %q is a mirror, which is not supported; set the bucket and domain options to its origin", name)
+		return nil, connector.Permanentf(nil, "bucket %q is a mirror, which is not supported; set the bucket and domain options to its origin", name)
 	}
 	return info, requireLimits(info, "a bucket")
 }

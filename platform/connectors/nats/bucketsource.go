@@ -8,7 +8,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
@@ -113,7 +112,7 @@ func (f *bucketFeed) fill(ctx context.Context) error {
 	f.fetch.Advanced = f.at != before // the poller compares the checkpointed position
 	switch {
 	case f.at.Keys > maxBucketKeys:
-		return database.Permanent(nil, "bucket %q has more than %d keys; use a lookup join instead of reading it", f.bucket.name, maxBucketKeys)
+		return connector.Permanentf(nil, "bucket %q has more than %d keys; use a lookup join instead of reading it", f.bucket.name, maxBucketKeys)
 	case err != nil, !f.snapshot, f.unread > 0:
 		return err
 	}

@@ -11,7 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/topics/jsdomain"
 )
 
@@ -67,7 +68,7 @@ func (c *client) cause(err error) error {
 
 // persist repeats attempt during an outage.
 func (c *client) persist(ctx context.Context, what string, f func() error) error {
-	if err := database.Persist(ctx, c.log, what, func() error { return c.attempt(f) }); err != nil {
+	if err := outage.Retry(ctx, c.log, what, func() error { return c.attempt(f) }); err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	return nil
@@ -141,7 +142,7 @@ func (c *client) get(ctx context.Context, stream string, which selector) (m mess
 // requireLimits rejects a stream that discards consumed messages.
 func requireLimits(info *jetstream.StreamInfo, feature string) error {
 	if c := &info.Config; c.Retention != jetstream.LimitsPolicy {
-		return database.Permanent(nil, "%s requires a stream with limits retention, but stream %q has %s retention, which removes consumed messages", feature, c.Name, strings.ToLower(c.Retention.String()))
+		return connector.Permanentf(nil, "%s requires a stream with limits retention, but stream %q has %s retention, which removes consumed messages", feature, c.Name, strings.ToLower(c.Retention.String()))
 	}
 	return nil
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -159,7 +158,7 @@ func (f *streamFeed) rewind() error {
 
 func (f *streamFeed) skip(lost *connector.DataLost) error {
 	if lost.Split = f.source.stream; !f.source.skipLoss {
-		return database.Unrecoverable(lost)
+		return connector.Unrecoverable(lost)
 	}
 	f.fetch.Skipped, f.fetch.Advanced = lost, true
 	return nil

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
@@ -66,7 +65,7 @@ var sinkSpec = &messaging.SinkSpec{
 		{Name: "mandatory", Type: connector.Flag, Role: connector.RoleTuning, Safeguard: true,
 			Doc: "Fails the job if no stream or subscriber receives a row. With route_by, the row becomes a dead letter instead."},
 		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Role: connector.RoleTuning, Doc: "The delivery guarantee. The default is the strongest guarantee that the server allows.",
-			Choices: []connector.Choice{{Name: database.AtLeastOnce, Doc: "rows are published immediately"}, {Name: exactlyOnce, Doc: "one task stores the rows in a stream when their checkpoint completes"}}},
+			Choices: []connector.Choice{{Name: atLeastOnce, Doc: "rows are published immediately"}, {Name: exactlyOnce, Doc: "one task stores the rows in a stream when their checkpoint completes"}}},
 	}),
 	Open: openSink,
 }
@@ -74,5 +73,6 @@ var sinkSpec = &messaging.SinkSpec{
 const (
 	earliest    = "earliest"
 	latest      = "latest"
+	atLeastOnce = "at-least-once"
 	exactlyOnce = "exactly-once"
 )

@@ -9,7 +9,6 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -53,7 +52,7 @@ func parsePosition(text connector.Position) (position, error) {
 		s.Last, err = strconv.ParseUint(s.Place, 10, 64)
 	}
 	if err != nil {
-		return s.position, database.Permanent(err, "invalid stream position %q", text)
+		return s.position, connector.Permanentf(err, "invalid stream position %q", text)
 	}
 	if s.started && s.Created == 0 {
 		s.Anchor, s.AnchorTime, s.Origin = s.Last, s.Stored, min(s.Last, 1)

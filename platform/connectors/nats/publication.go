@@ -11,7 +11,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -115,7 +114,7 @@ func (p *publication) advance(sequence, checkpoint uint64, count int) {
 func (p *publication) run(ctx context.Context) error {
 	for conflicts := 0; p.next() < len(p.entries); conflicts++ {
 		if conflicts == maxConflicts {
-			return &database.Fault{Text: fmt.Sprintf("other publishers keep changing subject %q; give the sink its own subjects", p.entries[p.next()].subject)}
+			return &connector.Fault{Text: fmt.Sprintf("other publishers keep changing subject %q; give the sink its own subjects", p.entries[p.next()].subject)}
 		}
 		before := p.progress
 		condition, err := p.proveAbsent(ctx)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
@@ -34,7 +34,7 @@ type reader struct {
 	at      position
 	drained bool  // as last reported
 	failure error // follows the rows that were last returned
-	retry   database.ReadRetry
+	retry   outage.ReadRetry
 }
 
 func (r *reader) begin(ctx context.Context, f feed, after connector.Position) (_ connector.Reader, err error) {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // The server reports that a message has no receiver only if the message has a reply subject. The last token of that subject is the
@@ -44,7 +44,7 @@ func (o *outbox) rejectUnreceived(sent []sentMessage, rejected messaging.Rejecti
 		}
 		reason := fmt.Sprintf("no stream or subscriber at %s receives subject %s", o.url, sent[i].subject)
 		if !o.routed {
-			return database.Permanent(nil, "%s; correct the subject, create a stream for it, or set mandatory to false to discard such rows", reason)
+			return connector.Permanentf(nil, "%s; correct the subject, create a stream for it, or set mandatory to false to discard such rows", reason)
 		}
 		rejected[i] = errors.New(reason)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -43,12 +42,12 @@ func overlaps(a, b connector.Settings) bool {
 // counterparts parses the positions of the source whose input is replayed.
 func (s *source) counterparts(positions map[string]connector.Position) (parsed map[string]position, err error) {
 	if s.stream == "" {
-		return nil, database.Permanent(nil, "the source %v", errNoStream)
+		return nil, connector.Permanentf(nil, "the source %v", errNoStream)
 	}
 	parsed = map[string]position{}
 	for id, text := range positions {
 		if !slices.Contains(s.splitList(), connector.Split{ID: id}) {
-			return nil, database.Permanent(nil, "cannot replay stream %q with a different number of splits; restore the splits option, or create a new pipeline", s.stream)
+			return nil, connector.Permanentf(nil, "cannot replay stream %q with a different number of splits; restore the splits option, or create a new pipeline", s.stream)
 		}
 		if parsed[id], err = parsePosition(text); err != nil {
 			return nil, err

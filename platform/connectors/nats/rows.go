@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
@@ -89,7 +88,7 @@ func (r *rows) reject(m *message, err error) {
 func (r *rows) count() int { return r.Len() + len(r.fetch.Rejected) }
 
 func (r *rows) full(limit *fetchsize.Limit) bool {
-	return r.count() >= database.MaxBatchRows || r.fetch.Bytes >= database.MaxBatchBytes || limit.Reached(r.Len())
+	return r.count() >= connector.MaxBatchRows || r.fetch.Bytes >= connector.MaxBatchBytes || limit.Reached(r.Len())
 }
 
 func (r *rows) take() connector.Fetch {

@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/connectors/shared/readahead"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
@@ -49,7 +49,7 @@ func (d dialer) Dial(network, address string) (net.Conn, error) {
 	defer cancel()
 	c, err := d(ctx, network, address)
 	if err != nil {
-		return nil, database.Unreachable{Err: err}
+		return nil, outage.Unreachable{Err: err}
 	}
 	return c, nil
 }
@@ -102,18 +102,18 @@ func (s *server) connect(d nats.CustomDialer) (*nats.Conn, error) {
 }
 
 func (s *server) explain(err error) error {
-	return database.Explain(err, s.url, func(err error) error {
+	return outage.Explain(err, s.url, func(err error) error {
 		switch {
 		case errors.Is(err, nats.ErrAuthorization):
-			return database.Permanent(err, "authentication failed at NATS server %s: %v", s.url, err)
+			return connector.Permanentf(err, "authentication failed at NATS server %s: %v", s.url, err)
 		case errors.Is(err, jetstream.ErrStreamNotFound):
-			return database.Permanent(err, "stream not found at %s: run nats stream ls to list the streams", s.url)
+			return connector.Permanentf(err, "stream not found at %s: run nats stream ls to list the streams", s.url)
 		case errors.Is(err, nats.ErrNoResponders) && s.domain != "": // the leaf node connection may be down
-			return &database.Fault{Text: "JetStream domain " + s.domain + " does not respond at " + s.url + "; check the domain option and the leaf node connection", Err: err}
+			return &connector.Fault{Text: "JetStream domain " + s.domain + " does not respond at " + s.url + "; check the domain option and the leaf node connection", Err: err}
 		case errors.Is(err, nats.ErrNoServers):
-			return &database.Fault{Text: "cannot connect to NATS server " + s.url, Err: err}
+			return &connector.Fault{Text: "cannot connect to NATS server " + s.url, Err: err}
 		case errors.Is(err, nats.ErrPermissionViolation), errors.Is(err, jetstream.ErrJetStreamNotEnabled), errors.Is(err, nats.ErrBadSubject), errors.Is(err, jetstream.ErrInvalidStreamName):
-			return database.Permanent(err, "NATS server %s: %v", s.url, err)
+			return connector.Permanentf(err, "NATS server %s: %v", s.url, err)
 		}
 		return nil
 	})

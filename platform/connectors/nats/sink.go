@@ -11,7 +11,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/topics/jsdomain"
@@ -186,7 +185,7 @@ func (o *outbox) classify(ctx context.Context, subject string, err error) error 
 	case !errors.Is(err, jetstream.ErrNoStreamResponse) && !errors.Is(err, nats.ErrNoResponders):
 		return o.explain(err)
 	case o.detected != nil, !o.uncaptured(ctx, subject): // a stream does not respond while it elects a leader
-		return &database.Fault{Text: fmt.Sprintf("no stream at %s responded for subject %s", o.url, subject), Err: err}
+		return &connector.Fault{Text: fmt.Sprintf("no stream at %s responded for subject %s", o.url, subject), Err: err}
 	case !o.routed:
 		return o.noStream(subject)
 	}
@@ -212,7 +211,7 @@ func (o *outbox) uncaptured(ctx context.Context, subject string) bool {
 }
 
 func (o *outbox) noStream(subject string) error {
-	return database.Permanent(nil, "no stream at %s captures subject %s; create a stream for the subject, or remove the wait_for_ack option", o.url, subject)
+	return connector.Permanentf(nil, "no stream at %s captures subject %s; create a stream for the subject, or remove the wait_for_ack option", o.url, subject)
 }
 
 // Close closes the connection.

@@ -11,7 +11,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/projection"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -104,7 +103,7 @@ func (s *source) Splits(context.Context) ([]connector.Split, error) { return s.s
 func (s *source) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	index := slices.Index(s.splitList(), split)
 	if index < 0 {
-		return nil, database.Permanent(nil, "split %q not found", split.ID)
+		return nil, connector.Permanentf(nil, "split %q not found", split.ID)
 	}
 	decoder, err := newDecoder(s.Format, s.Value, s.Options)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -133,7 +132,7 @@ func (e entry) append(chunk []byte) []byte {
 	return append(append(chunk, e.subject...), e.value...)
 }
 
-var errDamaged = database.Permanent(nil, "the prepared output of the NATS sink is damaged")
+var errDamaged = connector.Permanentf(nil, "the prepared output of the NATS sink is damaged")
 
 func parseEntries(chunks [][]byte) (entries []entry, _ error) {
 	for _, chunk := range chunks {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
@@ -53,7 +52,7 @@ func (w *writer) locate(ctx context.Context) error {
 		return err
 	}
 	if len(names) != 1 {
-		return database.Permanent(nil, "exactly-once delivery requires one stream that stores subject %q, but %s has %d", w.sink.pattern, w.url, len(names))
+		return connector.Permanentf(nil, "exactly-once delivery requires one stream that stores subject %q, but %s has %d", w.sink.pattern, w.url, len(names))
 	}
 	return w.inspect(w.info(ctx, names[0]))
 }
@@ -65,13 +64,13 @@ func (w *writer) inspect(info *jetstream.StreamInfo, err error) error {
 	}
 	c, limit := &info.Config, int(w.nc.MaxPayload())
 	if c.NoAck || c.SubjectTransform != nil {
-		return database.Permanent(nil, "exactly-once delivery is not supported for stream %q, because it has no_ack or a subject transform", c.Name)
+		return connector.Permanentf(nil, "exactly-once delivery is not supported for stream %q, because it has no_ack or a subject transform", c.Name)
 	}
 	if c.MaxMsgSize > 0 {
 		limit = min(limit, int(c.MaxMsgSize))
 	}
 	if w.stream, w.maxValue = info, limit-headerBytes-len(c.Name); w.maxValue <= 0 {
-		return database.Permanent(nil, "stream %q limits messages to %d bytes, but the sink's headers require %d", c.Name, limit, limit-w.maxValue)
+		return connector.Permanentf(nil, "stream %q limits messages to %d bytes, but the sink's headers require %d", c.Name, limit, limit-w.maxValue)
 	}
 	return requireLimits(info, "exactly-once delivery")
 }
@@ -154,7 +153,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 // Flush implements connector.Writer.
 func (w *writer) Flush(context.Context) error {
 	if w.size > 0 {
-		return database.Permanent(nil, "the sink publishes only at checkpoints; remove its at_least_once guarantee")
+		return connector.Permanentf(nil, "the sink publishes only at checkpoints; remove its at_least_once guarantee")
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -18,7 +17,7 @@ func (r *tableReader) useTable(t *table) error {
 		return shadowedName(t.requested, t.name, old.Resolved)
 	}
 	if t.inherited {
-		return database.Permanent(nil, "table %s has child tables (INHERITS), and changes to child tables are not published under the parent table; use declarative partitioning, or read only tables that have no child tables", t.name)
+		return connector.Permanentf(nil, "table %s has child tables (INHERITS), and changes to child tables are not published under the parent table; use declarative partitioning, or read only tables that have no child tables", t.name)
 	}
 	if err := t.checkIdentity(r.cfg.Key); err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // catalogState records the catalog facts whose change alters a table's rows without a trace in the WAL.
@@ -100,7 +100,7 @@ func (s *catalogState) read(columns []string, ofColumns, ofStorage textRows) err
 			return errAltering
 		}
 		if !isTrue(v[7]) {
-			return database.Permanent(nil, "%s is an unlogged or foreign table, whose changes are not written to the WAL", v[1])
+			return connector.Permanentf(nil, "%s is an unlogged or foreign table, whose changes are not written to the WAL", v[1])
 		}
 		s.Storage[string(v[0])] = storageState{Name: string(v[1]), File: string(v[2]), Attached: string(v[3]), attachCommand: string(v[4]), Empty: isTrue(v[5]), vacuumedEmpty: isTrue(v[6]), attachedLater: isTrue(v[8]), indexed: isTrue(v[9])}
 	}

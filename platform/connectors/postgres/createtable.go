@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // createdTypes are the types of created columns. Nested values that an array cannot hold are stored as jsonb.
@@ -66,7 +66,7 @@ func (l *link) createTable(ctx context.Context, c *pgconn.PgConn) error {
 	definition := "(" + strings.Join(columns, ", ") + ")"
 	denied, err := createIfMissing(ctx, c, name, definition)
 	if denied {
-		return database.Permanent(err, "user %q cannot create table %s; have an administrator run: CREATE TABLE %s %s", l.cfg.Server.User, l.cfg.Table, name, definition)
+		return connector.Permanentf(err, "user %q cannot create table %s; have an administrator run: CREATE TABLE %s %s", l.cfg.Server.User, l.cfg.Table, name, definition)
 	}
 	return l.cfg.Server.explain(err)
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // generationOID identifies the expression of a generated column in pg_attribute.
@@ -38,7 +38,7 @@ var describeQueries = []string{
 var (
 	errNoTable = errors.New("table not found")
 	// errAltering is transient.
-	errAltering error = &database.Fault{Text: "the table is being altered"}
+	errAltering error = &connector.Fault{Text: "the table is being altered"}
 )
 
 // describe looks up a table.
@@ -60,7 +60,7 @@ func (s *Server) tableFrom(name Name, found surveyed) (*table, error) {
 	case found.moved, found.oid != "" && (len(rows) == 0 || rows[0][3] == nil):
 		return nil, errAltering
 	case found.oid == "":
-		return nil, database.Permanent(errNoTable, "table %[2]s does not exist in database %[3]q at %[4]s, or user %[1]q has no access to it; names are case-sensitive", s.User, name, s.Database, s.Address())
+		return nil, connector.Permanentf(errNoTable, "table %[2]s does not exist in database %[3]q at %[4]s, or user %[1]q has no access to it; names are case-sensitive", s.User, name, s.Database, s.Address())
 	}
 	row := found.results[0][0]
 	t := &table{id: number(row[0]), oid: string(row[0]), relation: row[1][0], identity: row[2][0], name: string(row[4])}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -52,7 +51,7 @@ func (l *logReader) connect(ctx context.Context) (err error) {
 		l.closeStream() // without advancing that server's slot
 		lost := &connector.DataLost{Split: l.slot, From: uint64(l.lsn), Reason: fmt.Sprintf("the WAL position belongs to a different server: the system identifier is %s, expected %s", system, l.at.System)}
 		if len(l.Filter(l.Resyncs)) < len(l.Tables) {
-			return database.Unrecoverable(lost)
+			return connector.Unrecoverable(lost)
 		}
 		if err := l.restart(ctx, lost); err != nil {
 			return err

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // From version 18 on, PostgreSQL rejects every UPDATE and DELETE of a published table whose replica identity has a generated column
@@ -32,9 +32,9 @@ func checkGeneratedIdentity(ctx context.Context, c *pgconn.PgConn, publication s
 	}
 	const cause = "PostgreSQL would reject the UPDATE and DELETE statements of table %s if it were published, because its replica identity includes the generated column %s; "
 	if isTrue(rows[0][2]) {
-		return database.Permanent(nil, cause+"a virtual column cannot be published, so use a primary key with REPLICA IDENTITY DEFAULT", rows[0][0], rows[0][1])
+		return connector.Permanentf(nil, cause+"a virtual column cannot be published, so use a primary key with REPLICA IDENTITY DEFAULT", rows[0][0], rows[0][1])
 	}
-	return database.Permanent(nil, cause+"run ALTER PUBLICATION %s SET (publish_generated_columns = stored)", rows[0][0], rows[0][1], quote(publication))
+	return connector.Permanentf(nil, cause+"run ALTER PUBLICATION %s SET (publish_generated_columns = stored)", rows[0][0], rows[0][1], quote(publication))
 }
 
 func (t *table) hasGeneratedColumns() bool {

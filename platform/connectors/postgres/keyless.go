@@ -12,8 +12,9 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/connectors/shared/cdc"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // visibleXIDs is a snapshot of the database. A value is never modified.
@@ -88,12 +89,12 @@ func (s *keylessScan) Prepare(ctx context.Context) (err error) {
 }
 
 func (s *keylessScan) awaitListedSnapshot(ctx context.Context) error {
-	for retry := (backoff.Policy{Initial: time.Millisecond, Max: pollEvery, Timeout: database.Patience}).Start(); retry.Wait(ctx); {
+	for retry := (backoff.Policy{Initial: time.Millisecond, Max: pollEvery, Timeout: outage.Timeout}).Start(); retry.Wait(ctx); {
 		if rows, err := query(ctx, s.conn, "SELECT "+listsRunning+" FROM txid_current_snapshot() AS s"); err != nil || isTrue(rows[0][0]) {
 			return err
 		}
 	}
-	return cmp.Or(ctx.Err(), database.Permanent(nil, "table %s has no key, so a standby cannot copy it again while write transactions are running", s.table.name))
+	return cmp.Or(ctx.Err(), connector.Permanentf(nil, "table %s has no key, so a standby cannot copy it again while write transactions are running", s.table.name))
 }
 
 func (s *keylessScan) Begin(ctx context.Context) error {
@@ -125,7 +126,7 @@ func (s *keylessScan) Begin(ctx context.Context) error {
 	case err != nil:
 		return err
 	case isTrue(row[3]):
-		return database.Permanent(nil, "%s", r.rowSecurityText(s.table))
+		return connector.Permanentf(nil, "%s", r.rowSecurityText(s.table))
 	case s.end < r.log.lsn:
 		return r.log.earlierState()
 	case !isTrue(row[2]):

@@ -60,7 +60,7 @@ func (s *mirrorSession) checkTriggers(ctx context.Context, name database.Name) e
 	if len(found) == 0 {
 		return err
 	}
-	return database.Permanent(nil, "%s can change rows in the destination; drop it, set 'enforce_foreign_keys' = 'true' to accept its effects, "+
+	return connector.Permanentf(nil, "%s can change rows in the destination; drop it, set 'enforce_foreign_keys' = 'true' to accept its effects, "+
 		"or connect as a superuser; from PostgreSQL 15 on, an administrator can instead run: GRANT SET ON PARAMETER session_replication_role TO %s", found[0][0], quote(s.cfg.Server.User))
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/mirrorsink"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -89,7 +88,7 @@ func (s *mirrorSession) setUp(ctx context.Context) error {
 		_, err = createIfMissing(ctx, s.conn, s.qualified(mirrorsink.KeyTable), `(table_name text COLLATE "C", key_hash bytea, PRIMARY KEY (table_name, key_hash))`)
 	}
 	if codeOf(err) == noRight {
-		return database.Permanent(err, "user %q cannot create the tables of schema %s; have an administrator run: CREATE SCHEMA IF NOT EXISTS %[2]s; GRANT USAGE, CREATE ON SCHEMA %[2]s TO %s",
+		return connector.Permanentf(err, "user %q cannot create the tables of schema %s; have an administrator run: CREATE SCHEMA IF NOT EXISTS %[2]s; GRANT USAGE, CREATE ON SCHEMA %[2]s TO %s",
 			s.cfg.Server.User, schema, quote(s.cfg.Server.User))
 	} else if err != nil {
 		return err

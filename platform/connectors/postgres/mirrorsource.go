@@ -60,7 +60,7 @@ func (m *mirroredSchema) List(ctx context.Context) (_ map[string]string, err err
 	}
 	rows, err := query(ctx, m.conn, schemaTables, m.options.Schema, strconv.FormatBool(m.hasRules()))
 	if err == nil && len(rows) == 0 {
-		err = database.Permanent(nil, "schema %q does not exist in database %q; names are case-sensitive", m.options.Schema, m.server.Database)
+		err = connector.Permanentf(nil, "schema %q does not exist in database %q; names are case-sensitive", m.options.Schema, m.server.Database)
 	}
 	listed := map[string]string{}
 	for _, v := range rows {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // PostgreSQL rejects every UPDATE and DELETE of a published partition that has no replica identity, and a partition does
@@ -58,7 +58,7 @@ func (r *tableReader) protectWriters(ctx context.Context, c *pgconn.PgConn) erro
 	case !r.cfg.Passing:
 		return errUnidentified
 	case r.publication != r.log.source.own:
-		return database.Permanent(nil, "%s", describeUnidentified(r.table, names))
+		return connector.Permanentf(nil, "%s", describeUnidentified(r.table, names))
 	}
 	r.insertsOnly = true
 	return run(ctx, c, "ALTER PUBLICATION "+quote(r.publication)+" SET (publish = 'insert')")
@@ -77,9 +77,9 @@ func (r *tableReader) identifyPartitions(ctx context.Context, c *pgconn.PgConn) 
 		})
 		switch {
 		case isDenied(err):
-			return database.Permanent(nil, "%s", describeUnidentified(r.table, names[i:]))
+			return connector.Permanentf(nil, "%s", describeUnidentified(r.table, names[i:]))
 		case codeOf(err) == lockNotAvailable:
-			return &database.Fault{Text: fmt.Sprintf("waiting for a lock on partition %s to set its replica identity", name), Err: err}
+			return &connector.Fault{Text: fmt.Sprintf("waiting for a lock on partition %s to set its replica identity", name), Err: err}
 		case err != nil:
 			return err
 		}

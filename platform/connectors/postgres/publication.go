@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // Sources that read the same table share a publication. The comment of a publication that Weir created
@@ -106,22 +106,22 @@ func (p *publication) check(t *table, columns, key []string) error {
 	name := quote(p.Name)
 	switch {
 	case !p.hasTable && t.relation == 'p':
-		return database.Permanent(nil, "publication %s does not contain the table, or publishes its partitions separately; add the table, and run ALTER PUBLICATION %s SET (publish_via_partition_root = true)", p.Name, name)
+		return connector.Permanentf(nil, "publication %s does not contain the table, or publishes its partitions separately; add the table, and run ALTER PUBLICATION %s SET (publish_via_partition_root = true)", p.Name, name)
 	case !p.hasTable:
-		return database.Permanent(nil, "publication %s does not contain the table; run ALTER PUBLICATION %s ADD TABLE %s", p.Name, name, t.name)
+		return connector.Permanentf(nil, "publication %s does not contain the table; run ALTER PUBLICATION %s ADD TABLE %s", p.Name, name, t.name)
 	case !p.allRows:
-		return database.Permanent(nil, "publication %s does not publish all operations; run ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate')", p.Name, name)
+		return connector.Permanentf(nil, "publication %s does not publish all operations; run ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate')", p.Name, name)
 	case p.RowFilter != "":
-		return database.Permanent(nil, "publication %s has the row filter %s, so changes to other rows would be missed; use a publication without a row filter, and filter in the query", p.Name, p.RowFilter)
+		return connector.Permanentf(nil, "publication %s has the row filter %s, so changes to other rows would be missed; use a publication without a row filter, and filter in the query", p.Name, p.RowFilter)
 	}
 	for _, c := range t.columns {
 		listed := p.Columns == nil || slices.Contains(p.Columns, c.name)
 		switch {
 		case !slices.Contains(columns, c.name), c.made && len(key) > 0 && !slices.Contains(key, c.name):
 		case c.made && (!p.generated || !listed):
-			return database.Permanent(nil, "column %s of table %s is a generated column, which logical replication does not publish, so it cannot identify rows; add a primary key without it", c.name, t.name)
+			return connector.Permanentf(nil, "column %s of table %s is a generated column, which logical replication does not publish, so it cannot identify rows; add a primary key without it", c.name, t.name)
 		case !listed:
-			return database.Permanent(nil, "the column list of publication %s omits column %s of table %s; add the column to the publication or remove it from the source", p.Name, c.name, t.name)
+			return connector.Permanentf(nil, "the column list of publication %s omits column %s of table %s; add the column to the publication or remove it from the source", p.Name, c.name, t.name)
 		}
 	}
 	return nil
@@ -272,9 +272,9 @@ func (s *Server) createPublication(ctx context.Context, c *pgconn.PgConn, public
 	}
 	switch err := run(ctx, c, create(publication)); codeOf(err) {
 	case alreadyAnObject: // the next attempt finds it
-		return &database.Fault{Text: fmt.Sprintf("publication %s was created concurrently", publication), Err: err}
+		return &connector.Fault{Text: fmt.Sprintf("publication %s was created concurrently", publication), Err: err}
 	case noRight:
-		return database.Permanent(err, "user %q cannot create a publication: %v; have the table's owner run: %s", s.User, err, create(configured))
+		return connector.Permanentf(err, "user %q cannot create a publication: %v; have the table's owner run: %s", s.User, err, create(configured))
 	default:
 		return s.explain(err)
 	}

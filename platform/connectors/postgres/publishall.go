@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // tablesPerStatement bounds the locks that one ALTER PUBLICATION holds.
@@ -99,5 +99,5 @@ func (l *logReader) checkPartitions(ctx context.Context) error {
 }
 
 func errPublishedAsParent(publication string, t *table) error {
-	return database.Permanent(nil, "publication %s publishes partition %s only as part of its parent table; filter the parent table instead, or read the partition in another pipeline", publication, t.name)
+	return connector.Permanentf(nil, "publication %s publishes partition %s only as part of its parent table; filter the parent table instead, or read the partition in another pipeline", publication, t.name)
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/connectors/shared/cdc"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // ResyncDue implements cdc.Member. Changes from before the cause would supersede the new rows with outdated values.
@@ -58,7 +58,7 @@ func (r *tableReader) PlanChunk(c *cdc.Chunk) (func(context.Context) error, erro
 		case err != nil:
 			return alteredMeanwhile(err)
 		case hidden:
-			return database.Permanent(nil, "%s", r.rowSecurityText(t))
+			return connector.Permanentf(nil, "%s", r.rowSecurityText(t))
 		case end < from:
 			return l.earlierState()
 		}
@@ -71,7 +71,7 @@ func (r *tableReader) PlanChunk(c *cdc.Chunk) (func(context.Context) error, erro
 }
 
 func (l *logReader) earlierState() error {
-	return &database.Fault{Text: fmt.Sprintf("the server at %s answers queries from an earlier state than that of its replication stream", l.server.Address())}
+	return &connector.Fault{Text: fmt.Sprintf("the server at %s answers queries from an earlier state than that of its replication stream", l.server.Address())}
 }
 
 // alteredMeanwhile replaces the error of a query for an outdated definition. The next check names the cause.

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
@@ -141,7 +142,7 @@ func (r *scanReader) open(ctx context.Context) error {
 // keyTuple returns the key columns, and the condition that they follow the key in the parameters.
 func (r *scanReader) keyTuple() (key, after string, err error) {
 	if len(r.cfg.Key) == 0 {
-		return "", "", database.Permanent(nil, "%s is not an ordinary table, so it must be read in key order; declare a key (PRIMARY KEY (…) NOT ENFORCED in SQL)", r.table.name)
+		return "", "", connector.Permanentf(nil, "%s is not an ordinary table, so it must be read in key order; declare a key (PRIMARY KEY (…) NOT ENFORCED in SQL)", r.table.name)
 	}
 	var columns, compared, parameters []string
 	for i, name := range r.cfg.Key {
@@ -207,7 +208,7 @@ func (r *scanReader) Next(ctx context.Context) (connector.Fetch, error) {
 			r.failing = time.Now()
 		}
 		err = r.cfg.Server.explain(err)
-		if ctx.Err() != nil || errors.Is(err, connector.ErrPermanent) || errors.Is(err, database.ErrSnapshotLost) || time.Since(r.failing) > database.Patience {
+		if ctx.Err() != nil || errors.Is(err, connector.ErrPermanent) || errors.Is(err, database.ErrSnapshotLost) || time.Since(r.failing) > outage.Timeout {
 			return connector.Fetch{}, errors.Join(ctx.Err(), fmt.Errorf("cannot read table %s: %w", r.cfg.Table, err))
 		}
 		if err := r.cfg.Server.persist(ctx, "read table "+string(r.cfg.Table), func() error { return r.open(ctx) }); err != nil {

@@ -14,6 +14,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // The timeouts for opening and closing a connection.
@@ -62,7 +64,7 @@ func (s *Server) connectHost(ctx context.Context, more map[string]string) (*pgco
 	cfg.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := s.Dial(ctx, network, address)
 		if err != nil {
-			return nil, database.Unreachable{Err: err}
+			return nil, outage.Unreachable{Err: err}
 		}
 		return &pacedConn{Conn: c}, nil
 	}
@@ -128,7 +130,7 @@ func codeOf(err error) string {
 }
 
 // explain describes an error in terms of the user's options.
-func (s *Server) explain(err error) error { return database.Explain(err, s.Address(), s.said) }
+func (s *Server) explain(err error) error { return outage.Explain(err, s.Address(), s.said) }
 
 // said explains the errors that the server returns.
 func (s *Server) said(err error) error {
@@ -138,16 +140,16 @@ func (s *Server) said(err error) error {
 	}
 	switch pg.Code {
 	case wrongPassword:
-		return database.Permanent(err, "authentication failed at %s for user %q; check the password (%s)", s.Address(), s.User, pg.Message)
+		return connector.Permanentf(err, "authentication failed at %s for user %q; check the password (%s)", s.Address(), s.User, pg.Message)
 	case notLetIn:
-		return database.Permanent(err, "the database at %s rejected the connection from user %q: %s", s.Address(), s.User, pg.Message)
+		return connector.Permanentf(err, "the database at %s rejected the connection from user %q: %s", s.Address(), s.User, pg.Message)
 	case noDatabase:
-		return database.Permanent(err, "database %q does not exist at %s", s.Database, s.Address())
+		return connector.Permanentf(err, "database %q does not exist at %s", s.Database, s.Address())
 	case noRight:
-		return database.Permanent(err, "permission denied for user %q: %s", s.User, pg.Message)
+		return connector.Permanentf(err, "permission denied for user %q: %s", s.User, pg.Message)
 	}
 	if lacksPublication(pg) {
-		return database.Permanent(err, "%s at the position of the replication slot, so it was dropped or created later; if you have just added its table, "+
+		return connector.Permanentf(err, "%s at the position of the replication slot, so it was dropped or created later; if you have just added its table, "+
 			"roll back, let the pipeline catch up, and add the table again", pg.Message)
 	}
 	text := pg.Message
@@ -158,16 +160,16 @@ func (s *Server) said(err error) error {
 	}
 	standby := pg.Routine == "CheckLogicalDecodingRequirements" // during a failover, until it is promoted
 	if strings.HasPrefix(pg.Code, "42") || strings.HasPrefix(pg.Code, "0A") && !standby {
-		return database.Permanent(err, "database at %s: %s", s.Address(), text)
+		return connector.Permanentf(err, "database at %s: %s", s.Address(), text)
 	}
-	return &database.Fault{Text: fmt.Sprintf("database at %s: %s (%s)", s.Address(), text, pg.Code), Err: err}
+	return &connector.Fault{Text: fmt.Sprintf("database at %s: %s (%s)", s.Address(), text, pg.Code), Err: err}
 }
 
 // foreign explains the client's errors for unexpected server responses. The client has no typed errors for these.
 func (s *Server) foreign(err error) error {
 	switch text := err.Error(); {
 	case strings.Contains(text, "unknown message type"):
-		return database.Permanent(err, "the server at %s does not use the PostgreSQL protocol; check the port", s.Address())
+		return connector.Permanentf(err, "the server at %s does not use the PostgreSQL protocol; check the port", s.Address())
 	case strings.Contains(text, "server refused TLS connection") && !s.PlainToo:
 		return s.MissingTLS(err)
 	}
@@ -176,5 +178,5 @@ func (s *Server) foreign(err error) error {
 
 // persist retries until try succeeds, the error is permanent, or the server has been unavailable for too long.
 func (s *Server) persist(ctx context.Context, what string, try func() error) error {
-	return database.Persist(ctx, s.Log, what, func() error { return s.explain(try()) })
+	return outage.Retry(ctx, s.Log, what, func() error { return s.explain(try()) })
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -30,11 +31,11 @@ func TestAnUnavailableServerIsRetriedUntilATimeout(t *testing.T) {
 				return err
 			})
 		}
-		if err := away(30 * time.Second); err != nil || time.Since(begun) > 30*time.Second+database.LongestWait {
+		if err := away(30 * time.Second); err != nil || time.Since(begun) > 30*time.Second+outage.MaxBackoff {
 			t.Errorf("after %s: %v", time.Since(begun), err)
 		}
 		begun = time.Now()
-		if err := away(time.Hour); err == nil || err.Error() != "cannot connect to db:5432: no route to host" || time.Since(begun) > database.Patience {
+		if err := away(time.Hour); err == nil || err.Error() != "cannot connect to db:5432: no route to host" || time.Since(begun) > outage.Timeout {
 			t.Errorf("after %s: %v", time.Since(begun), err)
 		}
 	})

@@ -56,7 +56,7 @@ func (s *sharedSnapshot) begin(ctx context.Context, c *pgconn.PgConn, restarts b
 	case !first && restarts && (name == "" || err != nil):
 		return database.ErrSnapshotLost
 	case !first && (name == "" || err != nil):
-		return database.Permanent(err, "the tables of the query cannot be read from one snapshot, because its connection was lost or the server cannot share it; "+
+		return connector.Permanentf(err, "the tables of the query cannot be read from one snapshot, because its connection was lost or the server cannot share it; "+
 			"run the query again, and connect to one server instead of a load balancer")
 	case err != nil:
 		if err = run(ctx, c, "ROLLBACK"); err == nil {

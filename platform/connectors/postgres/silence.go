@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 const (
@@ -71,7 +71,7 @@ func (w *watchedConn) Read(p []byte) (int, error) {
 	w.timer.Stop()
 	w.reads.Add(1)
 	if err != nil && w.expired.Load() {
-		err = &database.Fault{Text: fmt.Sprintf("the server sent nothing on the replication connection for %s", silenceLimit), Err: err}
+		err = &connector.Fault{Text: fmt.Sprintf("the server sent nothing on the replication connection for %s", silenceLimit), Err: err}
 	}
 	return n, err
 }

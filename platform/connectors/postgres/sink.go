@@ -122,7 +122,7 @@ func (l *link) rights(ctx context.Context, c *pgconn.PgConn, t *table) error {
 			return l.cfg.Server.explain(err)
 		}
 		if string(rows[0][0]) != "t" {
-			return database.Permanent(nil, "user %q lacks the %s privilege on table %s; run GRANT %s ON %s TO %s", l.cfg.Server.User, right, t.name, right, t.name, quote(l.cfg.Server.User))
+			return connector.Permanentf(nil, "user %q lacks the %s privilege on table %s; run GRANT %s ON %s TO %s", l.cfg.Server.User, right, t.name, right, t.name, quote(l.cfg.Server.User))
 		}
 	}
 	return nil
@@ -163,7 +163,7 @@ const marksColumns = "(writer text PRIMARY KEY, checkpoint int8 NOT NULL, at tim
 func (l *link) MakeMarks(ctx context.Context) error {
 	denied, err := createIfMissing(ctx, l.conn, l.marks, marksColumns)
 	if denied {
-		return database.Permanent(err, "user %q cannot create the checkpoint table %s; have an administrator run: CREATE TABLE %s %s; GRANT SELECT, INSERT, UPDATE ON %s TO %s",
+		return connector.Permanentf(err, "user %q cannot create the checkpoint table %s; have an administrator run: CREATE TABLE %s %s; GRANT SELECT, INSERT, UPDATE ON %s TO %s",
 			l.cfg.Server.User, l.cfg.Marks, l.marks, marksColumns, l.marks, quote(l.cfg.Server.User))
 	}
 	return l.cfg.Server.explain(err)

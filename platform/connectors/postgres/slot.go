@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -46,7 +46,7 @@ func (s *Server) copySlot(ctx context.Context, c *pgconn.PgConn, from, to string
 // its UPDATEs and DELETEs fail.
 func (t *table) checkIdentity(key []string) error {
 	if len(key) > 0 && !t.keyed(key) {
-		return database.Permanent(nil, "table %s has no non-deferrable primary key or unique index whose columns are exactly (%s)", t.name, strings.Join(key, ", "))
+		return connector.Permanentf(nil, "table %s has no non-deferrable primary key or unique index whose columns are exactly (%s)", t.name, strings.Join(key, ", "))
 	}
 	if t.identity == 'f' {
 		return nil
@@ -55,7 +55,7 @@ func (t *table) checkIdentity(key []string) error {
 		if t.identity == 'd' && x.primary || t.identity == 'i' && x.identity {
 			for _, c := range t.columns {
 				if slices.Contains(key, c.name) && !slices.Contains(x.columns, c.number) {
-					return database.Permanent(nil, "key column %s is not part of the replica identity of table %s; use the primary key as the key, or run ALTER TABLE %s "+
+					return connector.Permanentf(nil, "key column %s is not part of the replica identity of table %s; use the primary key as the key, or run ALTER TABLE %s "+
 						"REPLICA IDENTITY FULL", c.name, t.name, t.name)
 				}
 			}
@@ -63,9 +63,9 @@ func (t *table) checkIdentity(key []string) error {
 		}
 	}
 	if t.identity == 'n' && slices.ContainsFunc(t.unique, func(x index) bool { return x.primary }) {
-		return database.Permanent(nil, "table %s has no replica identity, so the WAL cannot identify deleted rows; run ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT", t.name)
+		return connector.Permanentf(nil, "table %s has no replica identity, so the WAL cannot identify deleted rows; run ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT", t.name)
 	}
-	return database.Permanent(nil, "table %s has no replica identity, so the WAL cannot identify deleted rows; add a primary key, or run ALTER TABLE %s "+
+	return connector.Permanentf(nil, "table %s has no replica identity, so the WAL cannot identify deleted rows; add a primary key, or run ALTER TABLE %s "+
 		"REPLICA IDENTITY FULL", t.name, t.name)
 }
 
@@ -121,7 +121,7 @@ func (s *Server) dropSlot(ctx context.Context, slot string) error {
 // whenInactive runs a statement that requires an inactive slot, whose name is its first parameter. It retries, because the server
 // may not have noticed yet that the slot's reader has disconnected.
 func (s *Server) whenInactive(ctx context.Context, c *pgconn.PgConn, slot, sql string, more ...string) error {
-	for retry := (backoff.Policy{Initial: 5 * time.Millisecond, Max: database.LongestWait, Timeout: database.Patience}).Start(); ; {
+	for retry := (backoff.Policy{Initial: 5 * time.Millisecond, Max: outage.MaxBackoff, Timeout: outage.Timeout}).Start(); ; {
 		_, err := query(ctx, c, sql, append([]string{slot}, more...)...)
 		if codeOf(err) != inUse || !retry.Wait(ctx) {
 			return s.slotFault(slot, err)
@@ -136,17 +136,17 @@ func (s *Server) slotFault(slot string, err error) error {
 	}
 	switch pg.Code {
 	case inUse:
-		return &database.Fault{Text: fmt.Sprintf("replication slot %s is in use by another client; each pipeline requires its own slot (%s)", slot, pg.Message), Err: err}
+		return &connector.Fault{Text: fmt.Sprintf("replication slot %s is in use by another client; each pipeline requires its own slot (%s)", slot, pg.Message), Err: err}
 	case wrongState:
 		if !strings.Contains(pg.Message, "wal_level") { // such as a database that does not accept connections yet
 			break
 		}
-		return database.Permanent(err, "logical decoding is disabled on the server at %s (%s); run ALTER SYSTEM SET wal_level = logical and restart the server; "+
+		return connector.Permanentf(err, "logical decoding is disabled on the server at %s (%s); run ALTER SYSTEM SET wal_level = logical and restart the server; "+
 			"in a managed service, set its parameter instead, such as rds.logical_replication or cloudsql.logical_decoding", s.Address(), pg.Message)
 	case tooFewSlots:
-		return database.Permanent(err, "the server at %s has no free replication slot: drop an unused slot (SELECT * FROM pg_replication_slots), or raise max_replication_slots", s.Address())
+		return connector.Permanentf(err, "the server at %s has no free replication slot: drop an unused slot (SELECT * FROM pg_replication_slots), or raise max_replication_slots", s.Address())
 	case noRight:
-		return database.Permanent(err, "user %q is not allowed to use replication (%s); run ALTER ROLE %s REPLICATION, or in Amazon RDS and Aurora, GRANT rds_replication TO %[3]s", s.User, pg.Message, quote(s.User))
+		return connector.Permanentf(err, "user %q is not allowed to use replication (%s); run ALTER ROLE %s REPLICATION, or in Amazon RDS and Aurora, GRANT rds_replication TO %[3]s", s.User, pg.Message, quote(s.User))
 	}
 	return s.explain(err)
 }
@@ -169,7 +169,7 @@ func (s *Server) standing(ctx context.Context, c *pgconn.PgConn, slot string) (l
 	case rows[0][4] != nil:
 		return 0, &connector.DataLost{Split: slot, Reason: fmt.Sprintf("the server has invalidated the replication slot (%s)", rows[0][4])}
 	case string(rows[0][2]) != "pgoutput":
-		return 0, database.Permanent(nil, "replication slot %s uses the plugin %s, expected pgoutput", slot, rows[0][2])
+		return 0, connector.Permanentf(nil, "replication slot %s uses the plugin %s, expected pgoutput", slot, rows[0][2])
 	}
 	return parseLSN(string(rows[0][0]))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
@@ -62,7 +63,7 @@ func (l *logReader) closeSnapshot(ctx context.Context) {
 // CopyNext implements cdc.Member.
 func (r *tableReader) CopyNext(ctx context.Context) error {
 	if r.table.rowSecurity {
-		return database.Permanent(nil, "%s", r.rowSecurityText(r.table))
+		return connector.Permanentf(nil, "%s", r.rowSecurityText(r.table))
 	}
 	if r.page == nil && r.keyless() {
 		if r.log.snapshot == nil || !r.log.snapshot.exported {

@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/platform/connectors/shared/cdc"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -135,7 +134,7 @@ func (l *logReader) begin(ctx context.Context, initial bool) error {
 	cfg := &l.source.cfg
 	if cfg.Start == AtSlot {
 		if l.lsn, err = l.server.standing(ctx, l.side, l.slot); errors.As(err, new(*connector.DataLost)) {
-			return database.Permanent(err, "replication slot %s does not exist; create it with SELECT pg_create_logical_replication_slot('%s', 'pgoutput')", l.slot, l.slot)
+			return connector.Permanentf(err, "replication slot %s does not exist; create it with SELECT pg_create_logical_replication_slot('%s', 'pgoutput')", l.slot, l.slot)
 		}
 		return err
 	}
@@ -176,9 +175,9 @@ func (l *logReader) reset(ctx context.Context, tables []*tableReader) error {
 		switch lost, err = r.accept(&c.tables[i]); {
 		case err != nil:
 		case lost != "": // just now, so the next attempt starts with the new state
-			err = &database.Fault{Text: lost}
+			err = &connector.Fault{Text: lost}
 		case r.Snapshots && r.table.rowSecurity: // before a slot exists that would retain WAL
-			err = database.Permanent(nil, "%s", r.rowSecurityText(r.table))
+			err = connector.Permanentf(nil, "%s", r.rowSecurityText(r.table))
 		}
 		r.at.Catalog, err = c.tables[i].now, l.Blame(r, err)
 	}

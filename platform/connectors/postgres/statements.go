@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // statements writes rows of one schema to a table. Each statement takes one text array per column, so any number of rows requires only one
@@ -43,7 +44,7 @@ type statements struct {
 func newStatements(l *link, rows *schema.Schema, key []string) (*statements, error) {
 	t := l.table
 	if t.relation == 'm' || t.relation == 'S' {
-		return nil, database.Permanent(nil, "%s is not a writable table", t.name)
+		return nil, connector.Permanentf(nil, "%s is not a writable table", t.name)
 	}
 	s := &statements{link: l, schema: rows}
 	var names, arrays, values, set, updated []string
@@ -56,7 +57,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			return nil, err
 		}
 		if c.made && !l.mirrors {
-			return nil, database.Permanent(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
+			return nil, connector.Permanentf(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
 		}
 		if c.ordered {
 			insists = "OVERRIDING SYSTEM VALUE "
@@ -82,7 +83,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	}
 	for _, c := range t.columns {
 		if c.needed && rows.Index(c.name) < 0 {
-			return nil, database.Permanent(nil, "table %s requires a value for column %s, which has no default", t.name, c.name)
+			return nil, connector.Permanentf(nil, "table %s requires a value for column %s, which has no default", t.name, c.name)
 		}
 	}
 	given := fmt.Sprintf("unnest(%s) AS r(%s) WHERE %s", strings.Join(arrays, ", "), numbered(len(arrays)), t.typeCheck()+spellings.check())
@@ -94,7 +95,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		return s, nil
 	}
 	if !t.keyed(key) {
-		return nil, database.Permanent(nil, "upserts into table %s require a primary key or unique index whose columns are exactly (%s); run CREATE UNIQUE INDEX ON %s (%s)", t.name, strings.Join(key, ", "), t.name, quoteAll(key))
+		return nil, connector.Permanentf(nil, "upserts into table %s require a primary key or unique index whose columns are exactly (%s); run CREATE UNIQUE INDEX ON %s (%s)", t.name, strings.Join(key, ", "), t.name, quoteAll(key))
 	}
 	s.insert += " ON CONFLICT (" + quoteAll(key) + ") DO "
 	if len(set) == 0 {
@@ -113,7 +114,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	for i, name := range key {
 		at := rows.Index(name)
 		if at < 0 {
-			return nil, database.Permanent(nil, "the input columns %s do not include the key column %s", rows, name)
+			return nil, connector.Permanentf(nil, "the input columns %s do not include the key column %s", rows, name)
 		}
 		s.key = append(s.key, at)
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))

@@ -16,7 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/weirstream/weir/platform/connectors/shared/cdc"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // Size limits and intervals of the replication stream.
@@ -108,9 +108,9 @@ func (s *Server) follow(ctx context.Context, c *pgconn.PgConn, slot, publication
 	_ = f.conn.Close()
 	switch codeOf(err) {
 	case inUse:
-		return nil, &database.Fault{Text: fmt.Sprintf("replication slot %s is in use by another client; each pipeline requires its own slot (%v)", slot, err), Err: err}
+		return nil, &connector.Fault{Text: fmt.Sprintf("replication slot %s is in use by another client; each pipeline requires its own slot (%v)", slot, err), Err: err}
 	case undefinedObject:
-		return nil, database.Permanent(err, "cannot read the WAL: %v", err)
+		return nil, connector.Permanentf(err, "cannot read the WAL: %v", err)
 	}
 	return nil, s.explain(err)
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // If the slot that the options name exists without proof of ownership, another client may depend on it. The source
@@ -63,7 +63,7 @@ func (l *logReader) substitutes() string {
 // explainSubstitute adds the reason for a substitute to the error of creating it.
 func (l *logReader) explainSubstitute(err error) error {
 	if named := l.substitutes(); named != "" && codeOf(err) == tooFewSlots {
-		return database.Permanent(err, "replication slot %[1]s was not created by this pipeline, and the server at %[2]s has no free slot to use instead; raise max_replication_slots, "+
+		return connector.Permanentf(err, "replication slot %[1]s was not created by this pipeline, and the server at %[2]s has no free slot to use instead; raise max_replication_slots, "+
 			"set start = slot to read from that slot, or drop it if nothing else uses it: SELECT pg_drop_replication_slot('%[1]s')", named, l.server.Address())
 	}
 	return err

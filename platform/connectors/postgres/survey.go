@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // A survey reads the catalog entries of any number of tables in one round trip. Each of its queries is written for one table,
@@ -58,7 +58,7 @@ func (s survey) run(ctx context.Context, c *pgconn.PgConn) (tables []surveyed, o
 	names := make([]string, len(s.tables))
 	for i, name := range s.tables {
 		if names[i], err = name.Quoted(quote); err != nil {
-			return nil, nil, database.Permanent(err, "%v", err)
+			return nil, nil, connector.Permanentf(err, "%v", err)
 		}
 	}
 	var all []statement

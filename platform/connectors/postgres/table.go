@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -176,7 +177,7 @@ func (t *table) find(f *schema.Field) (*column, error) {
 	}
 	c := &t.columns[at]
 	if !c.kind.fits(&f.Type) {
-		return nil, database.Permanent(nil, "column %s has type %s in table %s, which is incompatible with the pipeline's type %s", f.Name, c.kind.name, t.name, sqltype.NameOf(f.Type))
+		return nil, connector.Permanentf(nil, "column %s has type %s in table %s, which is incompatible with the pipeline's type %s", f.Name, c.kind.name, t.name, sqltype.NameOf(f.Type))
 	}
 	return c, nil
 }

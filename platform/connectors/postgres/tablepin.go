@@ -4,7 +4,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // tablePin keeps a sink on the table that its unqualified name first referred to. The search path can later find a table of
@@ -62,5 +62,5 @@ func (p *tablePin) check() error {
 }
 
 func shadowedName(name Name, now, was string) error {
-	return database.Permanent(nil, "the name %s now refers to table %s instead of %s; rename that table or restore the user's search path, or qualify the name with a schema", name, now, was)
+	return connector.Permanentf(nil, "the name %s now refers to table %s instead of %s; rename that table or restore the user's search path, or qualify the name with a schema", name, now, was)
 }

@@ -8,12 +8,13 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // BeginSnapshot implements database.SnapshotReader.
 func (l *link) BeginSnapshot(ctx context.Context) error {
 	if l.table.rowSecurity {
-		return database.Permanent(nil, "row-level security can hide rows of table %s from user %q", l.table.name, l.cfg.Server.User)
+		return connector.Permanentf(nil, "row-level security can hide rows of table %s from user %q", l.table.name, l.cfg.Server.User)
 	}
 	return l.Run(ctx, beginRead(""))
 }

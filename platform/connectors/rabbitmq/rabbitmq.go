@@ -17,8 +17,8 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/weirstream/weir/platform/base/memory"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
@@ -135,7 +135,7 @@ func (s *server) login(life context.Context, queue *deliveryQueue) (*amqp091.Con
 			defer cancel()
 			c, err := s.dial(ctx, network, address)
 			if err != nil {
-				return nil, database.Unreachable{Err: err}
+				return nil, outage.Unreachable{Err: err}
 			}
 			if queue != nil {
 				c = throttledConn{c, queue}
@@ -148,18 +148,18 @@ func (s *server) login(life context.Context, queue *deliveryQueue) (*amqp091.Con
 }
 
 func (s *server) explain(err error) error {
-	return database.Explain(err, s.host, func(err error) error {
+	return outage.Explain(err, s.host, func(err error) error {
 		var said *amqp091.Error
 		if errors.Is(err, amqp091.ErrCredentials) || errors.Is(err, amqp091.ErrSASL) {
-			return database.Permanent(err, "authentication failed for user %q at RabbitMQ broker %s: check the username and password", s.user, s.host)
+			return connector.Permanentf(err, "authentication failed for user %q at RabbitMQ broker %s: check the username and password", s.user, s.host)
 		}
 		if errors.Is(err, amqp091.ErrVhost) { // a server that rejects a virtual host reports a reason
-			return &database.Fault{Text: fmt.Sprintf("RabbitMQ broker %s closed the connection", s.host), Err: err}
+			return &connector.Fault{Text: fmt.Sprintf("RabbitMQ broker %s closed the connection", s.host), Err: err}
 		}
 		if !errors.As(err, &said) {
 			return nil
 		}
-		return &database.Fault{Text: fmt.Sprintf("RabbitMQ broker %s: %s", s.host, said.Reason), Err: err, Permanent: s.permanent(said)}
+		return &connector.Fault{Text: fmt.Sprintf("RabbitMQ broker %s: %s", s.host, said.Reason), Err: err, Permanent: s.permanent(said)}
 	})
 }
 

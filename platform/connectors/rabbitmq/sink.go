@@ -11,7 +11,6 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -153,7 +152,7 @@ func (o *outbox) unroutable(sent []published) error {
 }
 
 func (o *outbox) transient(format string, args ...any) error {
-	return &database.Fault{Text: "RabbitMQ broker " + o.host + ": " + fmt.Sprintf(format, args...)}
+	return &connector.Fault{Text: "RabbitMQ broker " + o.host + ": " + fmt.Sprintf(format, args...)}
 }
 
 // failure returns the reason why the channel was closed. The broker closes it when a message exceeds max_message_size.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/rabbitmq/amqp091-go"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // maxWithheld is how long an ad hoc query can keep messages from the other consumers of a queue.
@@ -47,6 +47,6 @@ func (w *withholding) failure() error {
 	if w == nil || !w.expired.Load() {
 		return nil
 	}
-	return database.Permanent(nil, "the query has withheld messages from the other consumers of queue %q for %s, and has returned them to the queue; "+
+	return connector.Permanentf(nil, "the query has withheld messages from the other consumers of queue %q for %s, and has returned them to the queue; "+
 		"add a LIMIT, or bind another queue to the exchange and query that one", w.queue, w.limit)
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/redis/go-redis/v9/maintnotifications"
 
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 const (
@@ -81,7 +83,7 @@ func (s *Server) connect(ctx context.Context) (*client, error) {
 func (s *Server) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := s.Dial(ctx, network, address)
 	if err != nil {
-		return nil, database.Unreachable{Err: err}
+		return nil, outage.Unreachable{Err: err}
 	}
 	if s.TLS == nil {
 		return conn, nil
@@ -109,7 +111,7 @@ func (c *client) call(ctx context.Context, commands func() error) error {
 		return ctx.Err()
 	}
 	if code, _ := reply(err); code == "MOVED" && c.hidesTopology {
-		return database.Permanent(err, "Redis server %s is part of a cluster, but the cluster topology could not be read; allow user %q to run CLUSTER SLOTS", c.server.Address, c.server.User)
+		return connector.Permanentf(err, "Redis server %s is part of a cluster, but the cluster topology could not be read; allow user %q to run CLUSTER SLOTS", c.server.Address, c.server.User)
 	}
 	if errors.Is(err, database.ErrTransactionConflict) {
 		return err
@@ -151,7 +153,7 @@ func (c *client) checkStream(ctx context.Context, key string) error {
 	return c.call(ctx, func() error {
 		kind, err := c.Type(ctx, key).Result()
 		if err == nil && kind != "none" && kind != "stream" {
-			return database.Permanent(nil, "key %s at Redis server %s has type %s, expected a stream", key, c.server.Address, kind)
+			return connector.Permanentf(nil, "key %s at Redis server %s has type %s, expected a stream", key, c.server.Address, kind)
 		}
 		return err
 	})

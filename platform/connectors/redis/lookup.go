@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format/scalar"
 )
 
@@ -73,7 +74,7 @@ func (l *hashLookup) plan() error {
 	for _, name := range l.cfg.Key {
 		at := slices.Index(l.cfg.Asked, name)
 		if at < 0 || len(l.cfg.Asked) != len(l.cfg.Key) {
-			return database.Permanent(nil, "the join condition of a hash lookup must use all of the key columns %q and no others, but the condition uses %q", l.cfg.Key, l.cfg.Asked)
+			return connector.Permanentf(nil, "the join condition of a hash lookup must use all of the key columns %q and no others, but the condition uses %q", l.cfg.Key, l.cfg.Asked)
 		}
 		l.key = append(l.key, at)
 	}

@@ -12,6 +12,7 @@ import (
 	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
@@ -33,7 +34,7 @@ type reader struct {
 	drained bool       // the last read reached the end of the stream
 	count   int        // the most entries of the next read; 0 means firstCount
 	skipped *connector.DataLost
-	trouble database.ReadRetry
+	trouble outage.ReadRetry
 }
 
 // open connects and either determines the start position or validates the restored one.
@@ -78,7 +79,7 @@ func (r *reader) check(info streamInfo) error {
 	if loss != "" && !r.fresh {
 		lost := &connector.DataLost{Split: r.cfg.Stream, From: r.at.time, Reason: loss}
 		if r.cfg.OnDataLost != connector.SkipLoss {
-			return database.Unrecoverable(lost)
+			return connector.Unrecoverable(lost)
 		}
 		r.cfg.Server.Log.Warn("stream entries were lost", "stream", r.cfg.Stream, "error", lost)
 		r.skipped = lost

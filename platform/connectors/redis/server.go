@@ -14,7 +14,7 @@ import (
 
 	goredis "github.com/redis/go-redis/v9"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
@@ -59,7 +59,7 @@ func serverOf(spec connector.Spec, v connector.Values) (s Server, err error) {
 }
 
 // explain classifies an error and adds the server's address.
-func (s *Server) explain(err error) error { return database.Explain(err, s.Address, s.classify) }
+func (s *Server) explain(err error) error { return outage.Explain(err, s.Address, s.classify) }
 
 // reply returns the error reply in err's chain and its first word, or empty strings if there is none.
 func reply(err error) (code, text string) {
@@ -78,15 +78,15 @@ func (s *Server) classify(err error) error {
 	case "":
 		return nil
 	case "WRONGPASS":
-		return database.Permanent(err, "authentication failed for user %q at Redis server %s: check the username and password (%s)", s.User, s.Address, text)
+		return connector.Permanentf(err, "authentication failed for user %q at Redis server %s: check the username and password (%s)", s.User, s.Address, text)
 	case "NOAUTH":
-		return database.Permanent(err, "Redis server %s requires a password: store it with weir secret set NAME and set password to ${secret:NAME}", s.Address)
+		return connector.Permanentf(err, "Redis server %s requires a password: store it with weir secret set NAME and set password to ${secret:NAME}", s.Address)
 	case "NOPERM":
-		return database.Permanent(err, "permission denied for user %q: %s", s.User, text)
+		return connector.Permanentf(err, "permission denied for user %q: %s", s.User, text)
 	case "WRONGTYPE", "CROSSSLOT":
 		permanent = true
 	case "ERR":
 		permanent = !strings.HasPrefix(text, "ERR max number of clients") && !strings.Contains(text, "OOM ")
 	}
-	return &database.Fault{Text: fmt.Sprintf("Redis server %s: %s", s.Address, strings.TrimPrefix(text, "ERR ")), Err: err, Permanent: permanent}
+	return &connector.Fault{Text: fmt.Sprintf("Redis server %s: %s", s.Address, strings.TrimPrefix(text, "ERR ")), Err: err, Permanent: permanent}
 }

@@ -108,7 +108,7 @@ func (l *link) markPrefix() (string, error) {
 	case !l.client.clustered() || tag != "" && tag == hashTag(l.cfg.Marks):
 		return l.cfg.Marks, nil
 	case tag == "":
-		return "", database.Permanent(nil, "exactly-once delivery to Redis Cluster requires all hashes to be in one slot: set delivery to at-least-once, or use a prefix with a hash tag, such as {%s}", l.cfg.Prefix)
+		return "", connector.Permanentf(nil, "exactly-once delivery to Redis Cluster requires all hashes to be in one slot: set delivery to at-least-once, or use a prefix with a hash tag, such as {%s}", l.cfg.Prefix)
 	}
 	return "{" + tag + "}" + l.cfg.Marks, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -60,7 +61,7 @@ func (s *Source) Open(ctx context.Context, _ connector.Split, after connector.Po
 			r.added, r.counted = *p.Added, true
 		}
 	}
-	err := database.Persist(ctx, s.cfg.Server.Log, "read stream "+s.cfg.Stream, func() error {
+	err := outage.Retry(ctx, s.cfg.Server.Log, "read stream "+s.cfg.Stream, func() error {
 		err := r.open(ctx, after == nil)
 		if err != nil {
 			r.client.close()

@@ -51,7 +51,7 @@ func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements
 	for _, name := range l.cfg.Key {
 		at := rows.Index(name)
 		if at < 0 {
-			return nil, database.Permanent(nil, "key column %s not found among the columns %s", name, rows)
+			return nil, connector.Permanentf(nil, "key column %s not found among the columns %s", name, rows)
 		}
 		s.key, s.columns[at].isKey = append(s.key, at), true
 	}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 	_ "github.com/ncruces/go-sqlite3/embed" // SQLite itself
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -71,9 +70,9 @@ func (f *File) open(ctx context.Context, make bool) (*conn, error) {
 	info, err := f.Files.Stat(path)
 	switch {
 	case err == nil && info.IsDir():
-		return nil, database.Permanent(nil, "%s is a directory, not a SQLite database", f.Path)
+		return nil, connector.Permanentf(nil, "%s is a directory, not a SQLite database", f.Path)
 	case errors.Is(err, fs.ErrNotExist) && !make:
-		return nil, database.Permanent(err, "file %s does not exist on the machine that runs this task", f.Path)
+		return nil, connector.Permanentf(err, "file %s does not exist on the machine that runs this task", f.Path)
 	}
 	if err := patchBinary(); err != nil {
 		return nil, err
@@ -146,31 +145,31 @@ func (c *conn) all(sql string, with ...string) (rows [][]string, err error) {
 
 // explain describes an error in terms of the user's options.
 func (f *File) explain(err error) error {
-	var known *database.Fault
+	var known *connector.Fault
 	var code sqlite3.ErrorCode
 	if err == nil || errors.As(err, &known) || !errors.As(err, &code) {
 		return err
 	}
 	switch code {
 	case sqlite3.BUSY, sqlite3.LOCKED:
-		return &database.Fault{Text: "another program has locked " + f.Path, Err: err}
+		return &connector.Fault{Text: "another program has locked " + f.Path, Err: err}
 	case sqlite3.INTERRUPT:
 		return context.Canceled
 	case sqlite3.FULL, sqlite3.IOERR:
-		return &database.Fault{Text: fmt.Sprintf("disk error on %s: %v", f.Path, err), Err: err}
+		return &connector.Fault{Text: fmt.Sprintf("disk error on %s: %v", f.Path, err), Err: err}
 	case sqlite3.NOTADB:
-		return database.Permanent(err, "%s is not a SQLite database, or is encrypted", f.Path)
+		return connector.Permanentf(err, "%s is not a SQLite database, or is encrypted", f.Path)
 	case sqlite3.CORRUPT:
-		return database.Permanent(err, "%s is corrupt: %v", f.Path, err)
+		return connector.Permanentf(err, "%s is corrupt: %v", f.Path, err)
 	case sqlite3.CANTOPEN, sqlite3.PERM, sqlite3.AUTH:
-		return database.Permanent(err, "cannot open or create %s: %v", f.Path, err)
+		return connector.Permanentf(err, "cannot open or create %s: %v", f.Path, err)
 	case sqlite3.READONLY:
 		if errors.Is(err, sqlite3.READONLY_DBMOVED) {
-			return database.Permanent(err, "%s was deleted or replaced while the sink was writing to it", f.Path)
+			return connector.Permanentf(err, "%s was deleted or replaced while the sink was writing to it", f.Path)
 		}
-		return database.Permanent(err, "Weir does not have permission to write to %s or its directory: %v", f.Path, err)
+		return connector.Permanentf(err, "Weir does not have permission to write to %s or its directory: %v", f.Path, err)
 	}
-	return database.Permanent(err, "%s: %v", f.Path, err)
+	return connector.Permanentf(err, "%s: %v", f.Path, err)
 }
 
 // message returns SQLite's error message without the name of its code.

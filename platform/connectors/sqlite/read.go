@@ -49,7 +49,7 @@ func (cfg *ScanConfig) find(c *conn) (*table, error) {
 	if err == nil && t == nil {
 		var names [][]string
 		if names, err = c.all("SELECT name FROM pragma_table_list WHERE schema = 'main' AND name NOT LIKE 'sqlite_%' ORDER BY name LIMIT 20"); err == nil {
-			err = database.Permanent(nil, "%s has no table %s; its tables are %s", cfg.File.Path, cfg.Table, strings.Join(slices.Concat(names...), ", "))
+			err = connector.Permanentf(nil, "%s has no table %s; its tables are %s", cfg.File.Path, cfg.Table, strings.Join(slices.Concat(names...), ", "))
 		}
 	}
 	if err == nil {
@@ -113,11 +113,11 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 			key = o.cfg.Key
 		}
 		if len(key) == 0 {
-			return nil, 0, database.Permanent(nil, "%s has no primary key, so it cannot be scanned in key order; specify columns that uniquely identify a row (key: in a pipeline file, PRIMARY "+
+			return nil, 0, connector.Permanentf(nil, "%s has no primary key, so it cannot be scanned in key order; specify columns that uniquely identify a row (key: in a pipeline file, PRIMARY "+
 				"KEY (…) NOT ENFORCED in SQL)", t.name)
 		}
 		if o.cfg.Splits > 1 {
-			return nil, 0, database.Permanent(nil, "%s has no rowid, so it cannot be read in parallel; remove the splits option", t.name)
+			return nil, 0, connector.Permanentf(nil, "%s has no rowid, so it cannot be read in parallel; remove the splits option", t.name)
 		}
 	}
 	places := database.QuoteAll(key, quote)
@@ -147,7 +147,7 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 // Ask positions the scan after a key.
 func (o *ordered) Ask(_ context.Context, after []string, split, splits int) error {
 	if after != nil && len(after) != len(o.key) {
-		return database.Permanent(nil, "the stored scan position %q does not match the key columns of table %s", after, o.cfg.Table)
+		return connector.Permanentf(nil, "the stored scan position %q does not match the key columns of table %s", after, o.cfg.Table)
 	}
 	o.after, o.split, o.splits, o.busy, o.given = after, int64(split), int64(splits), nil, false
 	return nil
@@ -283,7 +283,7 @@ func bindText(s *sqlite3.Stmt, param int, text string) error {
 	return errPosition
 }
 
-var errPosition = database.Permanent(nil, "invalid position for a SQLite source")
+var errPosition = connector.Permanentf(nil, "invalid position for a SQLite source")
 
 // rest resets the running statement.
 func (o *ordered) rest() error {

@@ -12,6 +12,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -50,7 +51,7 @@ func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	}
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
 		if info, err := os.Stat(filepath.Dir(path)); err != nil || !info.IsDir() {
-			return "", database.Permanent(err, "the parent directory %s does not exist", filepath.Dir(path))
+			return "", connector.Permanentf(err, "the parent directory %s does not exist", filepath.Dir(path))
 		}
 		return "the file will be created with the first rows", nil
 	}
@@ -91,7 +92,7 @@ func (l *link) Open(ctx context.Context) error {
 	if l.table, err = c.describe(l.cfg.Table); err == nil && l.table == nil {
 		if l.mustExist {
 			c.hangUp()
-			return database.Permanent(nil, "table %s does not exist in %s", l.cfg.Table, l.cfg.File.Path)
+			return connector.Permanentf(nil, "table %s does not exist in %s", l.cfg.Table, l.cfg.File.Path)
 		}
 		if err = c.Exec(creation(l.cfg.Table, l.cfg.Schema, l.cfg.Key)); err == nil {
 			l.table, err = c.describe(l.cfg.Table)
@@ -121,11 +122,11 @@ func (l *link) fits(rows *schema.Schema) error {
 	}
 	for _, name := range l.table.needed {
 		if !has(rows.Names(), name) {
-			return database.Permanent(nil, "table %s requires a value for column %s, which has no default", l.table.name, name)
+			return connector.Permanentf(nil, "table %s requires a value for column %s, which has no default", l.table.name, name)
 		}
 	}
 	if key := l.cfg.Key; len(key) > 0 && !l.table.keyed(key) {
-		return database.Permanent(nil, "upserts require table %s to have a primary key or unique index whose columns are exactly (%s); run CREATE UNIQUE INDEX weir ON %s (%s)",
+		return connector.Permanentf(nil, "upserts require table %s to have a primary key or unique index whose columns are exactly (%s); run CREATE UNIQUE INDEX weir ON %s (%s)",
 			l.table.name, strings.Join(key, ", "), quote(l.table.name), database.QuoteAll(key, quote))
 	}
 	return nil
@@ -157,7 +158,7 @@ func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements
 	for _, name := range l.cfg.Key {
 		at := rows.Index(name)
 		if at < 0 {
-			return nil, database.Permanent(nil, "the input columns %s do not include the key column %s", rows, name)
+			return nil, connector.Permanentf(nil, "the input columns %s do not include the key column %s", rows, name)
 		}
 		s.key, where = append(s.key, at), append(where, l.table.hasKey(name, len(where)+1))
 	}
@@ -186,7 +187,7 @@ func (l *link) Begin(ctx context.Context) error { return l.Run(ctx, "BEGIN IMMED
 // Run executes a statement that returns no rows. It waits for other programs that have locked the file.
 func (l *link) Run(ctx context.Context, sql string) error {
 	defer l.conn.interrupt(ctx)()
-	return database.Persist(ctx, l.cfg.File.Log, "write to "+l.cfg.File.Path, func() error {
+	return outage.Retry(ctx, l.cfg.File.Log, "write to "+l.cfg.File.Path, func() error {
 		return l.cfg.File.explain(l.conn.Exec(sql))
 	})
 }
@@ -205,7 +206,7 @@ func (l *link) Refusal(err error) error {
 	if !invalid && !errors.As(err, new(evaluationError)) {
 		return nil
 	}
-	var fault *database.Fault
+	var fault *connector.Fault
 	if errors.As(err, &fault) {
 		err = fault.Err
 	}
@@ -266,7 +267,7 @@ func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) er
 				s.of.SetInterrupt(context.Background())
 				_ = s.of.Exec("ROLLBACK")
 			} else if errors.Is(err, sqlite3.CONSTRAINT) && s.of.GetAutocommit() {
-				return database.Permanent(nil, "a trigger on table %s rolled back the sink's transaction (%s); use ABORT instead of ROLLBACK in the trigger, "+
+				return connector.Permanentf(nil, "a trigger on table %s rolled back the sink's transaction (%s); use ABORT instead of ROLLBACK in the trigger, "+
 					"so that only the row is rejected", s.link.table.name, message(err))
 			}
 			return s.link.cfg.File.explain(err)

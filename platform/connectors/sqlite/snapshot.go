@@ -74,7 +74,7 @@ func (s *snapshot) begin(ctx context.Context, cfg *ScanConfig) (err error) {
 	if err = s.openCopy(ctx, c); err != nil {
 		s.end()
 		s.lost = false // nothing has been read
-		return &database.Fault{Err: err, Text: "cannot copy " + cfg.File.Path + " to the temporary directory for a scan: " + err.Error() +
+		return &connector.Fault{Err: err, Text: "cannot copy " + cfg.File.Path + " to the temporary directory for a scan: " + err.Error() +
 			"; free some space or set TMPDIR, or run PRAGMA journal_mode = WAL on the database"}
 	}
 	return nil

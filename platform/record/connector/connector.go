@@ -55,6 +55,12 @@ type Raw struct {
 	Lenient bool
 }
 
+// The limits of a Fetch. A reader ends its fetch when it reaches one of them.
+const (
+	MaxBatchRows  = 4096
+	MaxBatchBytes = 1 << 20
+)
+
 // Fetch is what a reader gives in one go. The caller owns Batch.
 type Fetch struct {
 	Batch    *batch.Batch // nil if nothing was decoded; Times hold the source's own times

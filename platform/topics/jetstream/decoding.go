@@ -18,12 +18,6 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// Limits of the batches a reader gives.
-const (
-	maxBatchRows  = 4096
-	maxBatchBytes = 1 << 20
-)
-
 // decoding turns a partition's messages into batches of the declared columns.
 type decoding struct {
 	cfg       SourceConfig
@@ -244,7 +238,7 @@ func (d *decoding) next(limit *fetchsize.Limit) connector.Fetch {
 		fetch.Rejected = append(fetch.Rejected, d.reject(record{value: d.data, timeMicros: micros(d.delivery)}, d.delivery.stream, 0, d.bad, true))
 		return fetch
 	}
-	n := limit.Take(min(d.rows-d.row, maxBatchRows))
+	n := limit.Take(min(d.rows-d.row, connector.MaxBatchRows))
 	if d.mode == asIs {
 		fetch.Batch = d.slice(n)
 		for i := 0; i < n && d.trace.On(); i++ {

@@ -325,7 +325,7 @@ func (r *reader) records(ctx context.Context, m *nats.Msg, d delivery) connector
 		if r.failed = r.peek(ctx); r.failed != nil || r.held == nil {
 			break
 		}
-		if taken == maxBatchRows || bytes >= maxBatchBytes ||
+		if taken == connector.MaxBatchRows || bytes >= connector.MaxBatchBytes ||
 			r.finishedBy(r.heldAt) || r.stopsBefore(r.heldAt) || r.held.Header != nil && r.held.Header.Get(headerFrame) == frameVersion1 || limit.Reached(taken) {
 			break
 		}

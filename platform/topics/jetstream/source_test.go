@@ -187,7 +187,7 @@ func TestAReaderGoesOnFromAPositionInTheMiddleOfAFrame(t *testing.T) {
 	topic := create(t, nc, Topic{Name: "t", Partitions: 1})
 	s := schema.MustParse("n:int64")
 	b := frame.NewBuilder(s)
-	const rows = 3*maxBatchRows + 5
+	const rows = 3*connector.MaxBatchRows + 5
 	for i := range rows {
 		b.Column(0).AppendInt64(int64(i))
 	}

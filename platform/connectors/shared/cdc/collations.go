@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/collation"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -34,7 +33,7 @@ func CollationsOf(spec connector.Spec, v connector.Values) (c Collations, _ erro
 func (c Collations) Check(table string, nativeType func(column string) (_ string, exists bool)) error {
 	for _, column := range slices.Sorted(maps.Keys(c)) {
 		if now, exists := nativeType(column); exists && !c[column].HoldsFor(now) {
-			return database.Permanent(ErrCollationChanged, "the collation of column %s of table %s has changed: the query compares it as %.200s, but the database as %.200s; %v",
+			return connector.Permanentf(ErrCollationChanged, "the collation of column %s of table %s has changed: the query compares it as %.200s, but the database as %.200s; %v",
 				column, table, cmp.Or(c[column].Type, "text"), cmp.Or(now, "text"), ErrCollationChanged)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
@@ -67,7 +67,7 @@ type Log[T Member[P], P any] struct {
 
 	parentsFirst []T
 	wake         chan struct{}
-	trouble      database.ReadRetry
+	trouble      outage.ReadRetry
 	resync       resync[T]
 	uncorrected  error // see Correct
 	interrupted  bool  // Collect has returned only for maintenance
@@ -87,7 +87,7 @@ type Log[T Member[P], P any] struct {
 // Open calls open until it succeeds, and records the first position.
 func (l *Log[T, P]) Open(ctx context.Context, open func() error) error {
 	l.wake = make(chan struct{}, 1)
-	err := database.Persist(ctx, l.Logger, "start CDC for "+l.Subject(), func() error {
+	err := outage.Retry(ctx, l.Logger, "start CDC for "+l.Subject(), func() error {
 		l.uncorrected = nil
 		err := open()
 		if err = cmp.Or(err, l.uncorrected); err != nil {
@@ -205,7 +205,7 @@ func (l *Log[T, P]) Collect(ctx context.Context, in *Input) error {
 		at = l.Driver.Cursor()
 		idle, caughtUp := !in.Buffered(), !at.Open && !at.Behind
 		switch {
-		case l.Rows >= database.MaxBatchRows || l.Bytes >= database.MaxBatchBytes || !at.Open && limit.Reached(l.Rows):
+		case l.Rows >= connector.MaxBatchRows || l.Bytes >= connector.MaxBatchBytes || !at.Open && limit.Reached(l.Rows):
 		case l.Shared && at.Open: // the transaction has committed, so the rest of it follows immediately
 			continue
 		case l.Shared && continued && !at.Partial: // a checkpoint may be waiting

@@ -3,7 +3,6 @@ package cdc
 import (
 	"cmp"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -127,7 +126,7 @@ func (l *Log[T, P]) Fail(t T, lost *connector.DataLost, withSkip string) error {
 	default:
 		lost.Reason += "; set on_data_lost = skip to " + withSkip
 	}
-	return database.Unrecoverable(lost)
+	return connector.Unrecoverable(lost)
 }
 
 // LoseLog applies on_data_lost to a gap in the log. If all tables allow it, restart moves the position to the end of the log.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -47,7 +48,7 @@ func (w *directWriter) Flush(ctx context.Context) error {
 	errors.As(err, &tooLong)
 	var refused []connector.RefusedRow
 	if b.Len() > 0 {
-		err = Persist(ctx, w.sink.cfg.Log, "write to "+w.sink.cfg.Table, func() error {
+		err = outage.Retry(ctx, w.sink.cfg.Log, "write to "+w.sink.cfg.Table, func() error {
 			refused = refused[:0]
 			err := w.write(ctx, b, &refused)
 			if err != nil {

@@ -41,9 +41,9 @@ func Traits(v connector.Values) connector.SinkTraits {
 // NoColumn returns the error for an unknown column, with a suggestion if there is a similar name.
 func NoColumn(table, name string, names []string) error {
 	if near := connector.Nearest(name, names); near != "" {
-		return noColumnError{Permanent(nil, "table %s has no column %q: did you mean %q?", table, name, near)}
+		return noColumnError{connector.Permanentf(nil, "table %s has no column %q: did you mean %q?", table, name, near)}
 	}
-	return noColumnError{Permanent(nil, "table %s has no column %q; its columns are %s", table, name, join(names))}
+	return noColumnError{connector.Permanentf(nil, "table %s has no column %q; its columns are %s", table, name, join(names))}
 }
 
 type noColumnError struct{ error }

@@ -84,7 +84,7 @@ func (s *Server) CheckRole(readOnly bool) error {
 	if s.Role == AnyRole || readOnly == (s.Role == Standby) {
 		return nil
 	}
-	return &Fault{Text: fmt.Sprintf("the server at %s is not a %s", s.Address(), s.Role)} // transient, because of failovers
+	return &connector.Fault{Text: fmt.Sprintf("the server at %s is not a %s", s.Address(), s.Role)} // transient, because of failovers
 }
 
 // Connect tries each host of a server, starting with the host that was reached last. connect receives a server with one host.
@@ -109,5 +109,5 @@ func Connect[C any](ctx context.Context, s *Server, connect func(Server) (C, err
 	if permanent || ctx.Err() != nil {
 		return c, cmp.Or(ctx.Err(), err)
 	}
-	return c, &Fault{Text: strings.Join(texts, "; ")}
+	return c, &connector.Fault{Text: strings.Join(texts, "; ")}
 }

@@ -6,11 +6,12 @@ import (
 	"log/slog"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// LookupConn is a connection that looks up rows by key. Its errors have passed through Explain.
+// LookupConn is a connection that looks up rows by key. Its errors have passed through outage.Explain.
 type LookupConn interface {
 	// Open connects and plans the lookup for a key schema, unless that is already done. It returns the decoder for the
 	// results.
@@ -35,7 +36,7 @@ func (l *Lookup) Find(ctx context.Context, keys *batch.Batch) (*batch.Batch, []i
 	var of []int32
 	var unread *connector.Unanswered
 	var rows *RowReader
-	err := Persist(ctx, l.Log, "look up rows in "+l.Table, func() (err error) {
+	err := outage.Retry(ctx, l.Log, "look up rows in "+l.Table, func() (err error) {
 		if rows, err = l.Link.Open(ctx, keys.Schema); err != nil {
 			return err
 		}

@@ -64,7 +64,7 @@ func (s *Sink) lookUpRows(ctx context.Context, link SnapshotReader, t connector.
 	}
 	found, err := containsAny(ctx, link, fields, batches)
 	if found {
-		err = Permanent(ErrRowsNotLost, "the table contains rows of that checkpoint, so only the checkpoint table may have been restored; "+
+		err = connector.Permanentf(ErrRowsNotLost, "the table contains rows of that checkpoint, so only the checkpoint table may have been restored; "+
 			"if no rows are missing, resume the pipeline with --accept-data-loss")
 	}
 	return rows, err

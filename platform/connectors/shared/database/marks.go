@@ -104,7 +104,7 @@ func (s *Sink) unlessReplica(ctx context.Context, err error) error {
 	case failed != nil:
 		return failed
 	case replica:
-		return &Fault{Text: fmt.Sprintf("the server of %s is a read-only replica that has not received all published output; waiting for a primary", s.cfg.Table)}
+		return &connector.Fault{Text: fmt.Sprintf("the server of %s is a read-only replica that has not received all published output; waiting for a primary", s.cfg.Table)}
 	}
 	return err
 }

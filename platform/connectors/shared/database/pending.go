@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/connectors/shared/rowbuffer"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -102,7 +103,7 @@ func (s *Sink) OwnPending(ctx context.Context, pipeline string, first bool) (boo
 	if s.pending = (&pendingTable{PendingStore: store, pipeline: pipeline}); !first {
 		return true, nil
 	}
-	return true, Persist(ctx, s.cfg.Log, "open "+s.cfg.Table, func() error {
+	return true, outage.Retry(ctx, s.cfg.Log, "open "+s.cfg.Table, func() error {
 		defer s.to.Close()
 		if err := s.to.open(ctx); err != nil {
 			return err

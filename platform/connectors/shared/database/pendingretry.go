@@ -142,7 +142,7 @@ func (p *pendingPage) load(ctx context.Context, pass *connector.RetryPass) error
 	}
 	for _, values := range stored {
 		if err := p.add(values, until); err != nil {
-			return Permanent(err, "invalid row %q in table %s: %v; delete the row", values[0], s.pending.PendingTable(), err)
+			return connector.Permanentf(err, "invalid row %q in table %s: %v; delete the row", values[0], s.pending.PendingTable(), err)
 		}
 	}
 	return p.prepare(ctx)

@@ -106,7 +106,7 @@ func (s *Sink) writeCounted(ctx context.Context, link SnapshotReader, b *batch.B
 	}
 	after, err := link.CountRows(ctx)
 	if err == nil && after-before != int64(delta*(b.Len()-len(rejected))) {
-		err = Permanent(nil, "%s: %s", s.cfg.Table, reason)
+		err = connector.Permanentf(nil, "%s: %s", s.cfg.Table, reason)
 	}
 	return rejected, err
 }

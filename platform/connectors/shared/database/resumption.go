@@ -3,7 +3,6 @@ package database
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
@@ -27,7 +27,7 @@ var OnChangeField = connector.Field{Name: "on_data_lost", Type: connector.Text, 
 		{Name: string(connector.ResyncOnLoss), Doc: "like fail; accepted because a catalog's options also apply to CDC"}}}
 
 // ErrSnapshotLost is a transient error that a reader must not retry. After the job's restart, all scans share a new snapshot.
-var ErrSnapshotLost = errors.New("the snapshot that the query's tables share was lost with its connection, or the server cannot share it")
+var ErrSnapshotLost error = outage.RestartError("the snapshot that the query's tables share was lost with its connection, or the server cannot share it")
 
 // Progress is the part of a scan's position that describes the rows before it.
 type Progress struct {
@@ -105,7 +105,7 @@ func (r *Resumption) Check(ctx context.Context, p *Progress, reread func(rows in
 }
 
 func (r *Resumption) changed() error {
-	return Unrecoverable(&connector.DataLost{Split: r.table, Scan: true, Reason: "its rows have changed since the scan was interrupted, so the result would mix two snapshots"})
+	return connector.Unrecoverable(&connector.DataLost{Split: r.table, Scan: true, Reason: "its rows have changed since the scan was interrupted, so the result would mix two snapshots"})
 }
 
 // CheckEnded implements connector.EndedSplitChecker for a source. The split is read only if another scan of its group resumes.

@@ -12,12 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/record/format/json"
 )
 
-// The maximum size of a batch that a reader returns.
-const (
-	MaxBatchRows  = 4096
-	MaxBatchBytes = 1 << 20
-)
-
 // Decoder parses a database's text representation of values into a column. It is not safe for concurrent use.
 type Decoder interface {
 	// Append parses a value; nil is NULL. After an error the caller cancels the row.
@@ -94,7 +88,7 @@ func (r *RowReader) cancel(column int, err error) error {
 
 // Full reports whether a fetch has reached its limits.
 func (r *RowReader) Full(f *connector.Fetch) bool {
-	return r.Len() >= MaxBatchRows || len(f.Rejected) >= MaxBatchRows || f.Bytes >= MaxBatchBytes
+	return r.Len() >= connector.MaxBatchRows || len(f.Rejected) >= connector.MaxBatchRows || f.Bytes >= connector.MaxBatchBytes
 }
 
 // Reject returns the dead letter for a row that cannot be decoded.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
@@ -19,7 +20,7 @@ var SplitsField = connector.Field{Name: "splits", Also: []string{"scan.partition
 	Doc: "The number of splits that tasks can read in parallel. They share the query's snapshot, so a pipeline on several workers reads them in one task. " +
 		"In MySQL and SQLite, they also take turns on one connection, so only the processing of their rows is parallel."}
 
-// Ordered is a connection that reads a table in key order. Its errors have passed through Explain.
+// Ordered is a connection that reads a table in key order. Its errors have passed through outage.Explain.
 type Ordered interface {
 	// Open connects, describes the table and starts a snapshot. It also returns the estimated number of rows.
 	Open(ctx context.Context) (rows *RowReader, about int64, err error)
@@ -84,7 +85,7 @@ func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.
 	} else if err := json.Unmarshal(after, &r.at); err != nil {
 		return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
 	}
-	if err := Persist(ctx, s.Log, "read "+s.Table, func() error { return r.open(ctx) }); err != nil {
+	if err := outage.Retry(ctx, s.Log, "read "+s.Table, func() error { return r.open(ctx) }); err != nil {
 		return nil, fmt.Errorf("%s: %w", s.Table, err)
 	}
 	return r, nil
@@ -106,7 +107,7 @@ type scanReader struct {
 	rows    *RowReader // nil if there is no connection
 	about   int64
 	key     LastKey
-	trouble ReadRetry
+	trouble outage.ReadRetry
 	// unchecked is set while the rows before the position can be from another snapshot.
 	unchecked bool
 }

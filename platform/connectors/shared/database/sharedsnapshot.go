@@ -21,7 +21,7 @@ const SnapshotLinger = 10 * time.Second
 // SnapshotLost returns the error of a scan whose shared snapshot has ended. See connector.Caller for adHoc.
 func SnapshotLost(adHoc bool) error {
 	if adHoc {
-		return Permanent(nil, "the query has lost its snapshot of the database; run it again")
+		return connector.Permanentf(nil, "the query has lost its snapshot of the database; run it again")
 	}
 	return ErrSnapshotLost
 }

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Link is a connection to a sink's table. It is not safe for concurrent use. Its errors have passed through Explain.
+// Link is a connection to a sink's table. It is not safe for concurrent use. Its errors have passed through outage.Explain.
 type Link interface {
 	// Open connects and describes the table, unless that is already done.
 	Open(ctx context.Context) error
@@ -147,7 +148,7 @@ func (s *Sink) PinTable(earlier string) error {
 func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := Persist(ctx, s.cfg.Log, "open "+s.cfg.Table, func() error {
+	if err := outage.Retry(ctx, s.cfg.Log, "open "+s.cfg.Table, func() error {
 		err := s.connect(ctx)
 		s.postponed = err != nil && ctx.Err() == nil && connector.ClassOf(err) == connector.Transient &&
 			s.cfg.Guarantee == connector.ExactlyOnce && connector.CallerOf(ctx).Restored

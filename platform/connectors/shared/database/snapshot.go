@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // SnapshotReader is a Link that can read its table and its checkpoint table in one snapshot.
@@ -80,7 +81,7 @@ func (s *Sink) snapshotReader() (SnapshotReader, error) {
 		link.ForbidCreation()
 		return link, nil
 	}
-	return nil, Permanent(nil, "%s cannot be read in a snapshot", s.cfg.Table)
+	return nil, connector.Permanentf(nil, "%s cannot be read in a snapshot", s.cfg.Table)
 }
 
 // OpenSnapshot starts a snapshot of the table and of the marks of some writers. All columns of rows must be nullable. The
@@ -123,7 +124,7 @@ func (s *Snapshot) Read(ctx context.Context, visit func(*batch.Batch) error) err
 		for _, v := range values {
 			size += len(v)
 		}
-		if s.rows.Len() < MaxBatchRows && size < MaxBatchBytes {
+		if s.rows.Len() < connector.MaxBatchRows && size < connector.MaxBatchBytes {
 			return nil
 		}
 		size = 0

@@ -49,7 +49,7 @@ func (t TableChanges) part(ctx context.Context) (*part, error) {
 		copy(view.Select(len(rows)), rows)
 		chunk, err := rowbuffer.EncodeChanges(&frames, view)
 		if view.Release(); err != nil {
-			return nil, Permanent(err, "cannot write to %s: %v", s.cfg.Table, err)
+			return nil, connector.Permanentf(err, "cannot write to %s: %v", s.cfg.Table, err)
 		}
 		all.Chunks = append(all.Chunks, chunk)
 	}

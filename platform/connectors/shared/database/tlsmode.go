@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // defaultTLSMode returns the mode of a connection that sets none. Nobody can intercept loopback traffic, and local
@@ -35,12 +37,12 @@ func (s *Server) ExplainCertificate(err error) error {
 	if !ok {
 		return nil
 	}
-	return &Fault{Err: err, Text: fmt.Sprintf("cannot verify the certificate of the database at %s: %v; set the ca option to its CA certificate and "+
+	return &connector.Fault{Err: err, Text: fmt.Sprintf("cannot verify the certificate of the database at %s: %v; set the ca option to its CA certificate and "+
 		"connect to a host name in the certificate, or set sslmode to require to skip the verification", s.Address(), invalid.Err)}
 }
 
 // MissingTLS returns the error for a server that offers no TLS although the mode requires it.
 func (s *Server) MissingTLS(err error) error {
-	return Permanent(err, "the database at %s does not support TLS; set sslmode to prefer to allow plaintext, or enable TLS on the server "+
+	return connector.Permanentf(err, "the database at %s does not support TLS; set sslmode to prefer to allow plaintext, or enable TLS on the server "+
 		"and set the ca option to its CA certificate", s.Address())
 }

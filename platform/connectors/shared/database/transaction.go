@@ -234,7 +234,7 @@ func (s *Sink) eachChunk(ctx context.Context, t connector.Transaction, visit fun
 		}
 		if statements == s.to.own && !b.Schema.Equal(s.cfg.Schema) { // written by a revision with other columns
 			statements, err = s.to.Plan(ctx, b.Schema)
-			if fault := (*Fault)(nil); err != nil && (!errors.As(err, &fault) || fault.Permanent) {
+			if fault := (*connector.Fault)(nil); err != nil && (!errors.As(err, &fault) || fault.Permanent) {
 				err = fmt.Errorf("%w: %w", connector.ErrUnpublishable, err)
 			}
 		}

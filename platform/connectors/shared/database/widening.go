@@ -57,7 +57,7 @@ func (s *Sink) noteWidening(l Link) {
 			continue
 		}
 		if now, err := l.(TypeInferrer).InferType(f); err == nil && morePrecise(now, f.Type) {
-			err = Permanent(errWidened, "values for column %s of %s were rounded to its previous type: %v", f.Name, s.cfg.Table, errWidened)
+			err = connector.Permanentf(errWidened, "values for column %s of %s were rounded to its previous type: %v", f.Name, s.cfg.Table, errWidened)
 			s.widened.Store(&err)
 		}
 	}

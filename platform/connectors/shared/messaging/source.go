@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
@@ -147,7 +147,7 @@ func (s *Source) Open(ctx context.Context, of connector.Split, after connector.P
 			return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
 		}
 	}
-	if err := database.Persist(ctx, s.cfg.Log, "open "+s.cfg.Name, func() error { return r.connect(ctx) }); err != nil {
+	if err := outage.Retry(ctx, s.cfg.Log, "open "+s.cfg.Name, func() error { return r.connect(ctx) }); err != nil {
 		return nil, fmt.Errorf("%s: %w", s.cfg.Name, err)
 	}
 	return r, nil
@@ -160,7 +160,7 @@ type reader struct {
 	rows    *batch.Builder
 	at      position
 	drained bool
-	trouble database.ReadRetry
+	trouble outage.ReadRetry
 	follows bool // the caller requests the trace contexts of messages
 	once    bool // the caller only previews the first messages, and stops when none arrive for a while
 }
@@ -228,7 +228,7 @@ func (r *reader) next(ctx context.Context, fetch *connector.Fetch) error {
 		return nil
 	}
 	limit := fetchsize.From(ctx)
-	for !limit.Reached(r.rows.Len()) && r.rows.Len() < database.MaxBatchRows && len(fetch.Rejected) < database.MaxBatchRows && fetch.Bytes < database.MaxBatchBytes {
+	for !limit.Reached(r.rows.Len()) && r.rows.Len() < connector.MaxBatchRows && len(fetch.Rejected) < connector.MaxBatchRows && fetch.Bytes < connector.MaxBatchBytes {
 		m, err := r.inbox.Receive(ctx)
 		if fetch.Advanced = errors.Is(err, ErrAdvanced); fetch.Advanced {
 			break

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
@@ -69,7 +69,7 @@ func (w *writer) disconnect() {
 
 // persist retries transient failures of try, each time on a new connection.
 func (w *writer) persist(ctx context.Context, try func() error) error {
-	err := database.Persist(ctx, w.cfg.Log, "write to "+w.cfg.Name, func() error {
+	err := outage.Retry(ctx, w.cfg.Log, "write to "+w.cfg.Name, func() error {
 		err := try()
 		if err != nil {
 			w.disconnect()

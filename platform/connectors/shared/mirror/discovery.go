@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/connectors/shared/cdc"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -77,7 +76,7 @@ func (r *reader) reconcile(ctx context.Context) error {
 		return err
 	}
 	if len(listed) > MaxTables {
-		return database.Permanent(nil, "the mirror selects %d tables, but the limit is %d; divide them among several mirrors with INCLUDING TABLE", len(listed), MaxTables)
+		return connector.Permanentf(nil, "the mirror selects %d tables, but the limit is %d; divide them among several mirrors with INCLUDING TABLE", len(listed), MaxTables)
 	}
 	r.tables.include(listed)
 	var changed []Member

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/connectors/shared/cdc"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
@@ -82,7 +82,7 @@ func (r *reader) settle(ctx context.Context) error {
 		e := r.tables.byName()[f.table]
 		before, e.Fingerprint, r.endsDrains = *e, "", r.endsDrains || e.Draining
 	}
-	if err := database.Persist(ctx, r.log, "list the tables to mirror", func() error { return r.reconcile(ctx) }); err != nil {
+	if err := outage.Retry(ctx, r.log, "list the tables to mirror", func() error { return r.reconcile(ctx) }); err != nil {
 		return err
 	}
 	if f != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/mirror"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 func (p *publication) inspect(ctx context.Context, name string) (layout *Layout, err error) {
@@ -78,7 +79,7 @@ func (p *publication) limitLockWait(err error) error {
 	case p.blocked.IsZero():
 		p.blocked = time.Now()
 	case time.Since(p.blocked) > p.cfg.MaxLockWait:
-		return database.Permanent(err, "another transaction in the destination has blocked a schema change for %s; resync the table after it has ended", p.cfg.MaxLockWait)
+		return connector.Permanentf(err, "another transaction in the destination has blocked a schema change for %s; resync the table after it has ended", p.cfg.MaxLockWait)
 	}
 	return err
 }
@@ -94,7 +95,7 @@ func (p *publication) policy(t *table) string {
 // define creates or alters a table.
 func (p *publication) define(ctx context.Context, t *table, definition *mirror.Table) (created bool, _ error) {
 	if other := p.namesake(t); other != "" {
-		return false, tableError{database.Permanent(nil, "the destination truncates the name to that of table %s; rename or exclude one of them", other)}
+		return false, tableError{connector.Permanentf(nil, "the destination truncates the name to that of table %s; rename or exclude one of them", other)}
 	}
 	layout, err := p.reconcile(ctx, t)
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -80,7 +79,7 @@ func (p *publication) stopOn(ctx context.Context, t *table, err error) error {
 	if !isTableError(err) {
 		return err
 	}
-	if fault, ok := errors.AsType[*database.Fault](err); ok {
+	if fault, ok := errors.AsType[*connector.Fault](err); ok {
 		err = fault
 	}
 	return p.stop(ctx, t, err.Error())

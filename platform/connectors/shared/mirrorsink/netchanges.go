@@ -48,7 +48,7 @@ func netChanges(batches []*batch.Batch, key []string) (*batch.Batch, error) {
 	if err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
-	return newest.Of(all.Retain(), func(reason string, _ *batch.Batch, _ int) error { return database.Permanent(nil, "%s", reason) })
+	return newest.Of(all.Retain(), func(reason string, _ *batch.Batch, _ int) error { return connector.Permanentf(nil, "%s", reason) })
 }
 
 // netMultiset returns the deletes and then the inserts that remain after each delete has canceled an earlier, equal insert.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/mirror"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -61,7 +62,7 @@ func (s *Sink) qualified(table string) string {
 func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := database.Persist(ctx, s.cfg.Server.Log, "open schema "+s.cfg.Schema, func() error {
+	if err := outage.Retry(ctx, s.cfg.Server.Log, "open schema "+s.cfg.Schema, func() error {
 		err := s.readStale(ctx, id)
 		if err != nil && ctx.Err() == nil && connector.ClassOf(err) == connector.Transient && connector.CallerOf(ctx).Restored {
 			err = nil

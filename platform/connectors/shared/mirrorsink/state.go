@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/connectors/shared/mirror"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // The values of tableState.Snapshot.
@@ -80,7 +80,7 @@ func (s *Sink) loadTables(ctx context.Context, writer string) error {
 	for _, row := range rows {
 		t := &table{name: string(row[0])}
 		if err := json.Unmarshal(row[1], &t.tableState); err != nil {
-			return database.Permanent(err, "invalid state of table %s in %s: %v", t.name, s.qualified(StateTable), err)
+			return connector.Permanentf(err, "invalid state of table %s in %s: %v", t.name, s.qualified(StateTable), err)
 		}
 		s.tables[t.name] = t
 	}

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/connectors/shared/database"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -34,7 +33,7 @@ type BankCase struct {
 }
 
 // bankAccounts is the initial number of rows in each table. Neither a table nor an update of all rows fits in one fetch.
-const bankAccounts = database.MaxBatchRows + 100
+const bankAccounts = connector.MaxBatchRows + 100
 
 // slowFetchRows is the size of the fetches that a slow pipeline requests.
 const slowFetchRows = 7
