@@ -313,8 +313,8 @@ func readOne(ctx context.Context, env Environment, kind string, options json.Raw
 		return err
 	}
 	defer source.Close()
-	if owned, ok := source.(connector.OwnerSetter); ok {
-		owned.Own("pipeline/source")
+	if own := connector.SourceHooksOf(source).Own; own != nil {
+		own("pipeline/source")
 	}
 	splits, err := source.Splits(ctx)
 	if err != nil || len(splits) == 0 {
@@ -343,8 +343,8 @@ func writeOne(ctx context.Context, env Environment, kind string, options json.Ra
 	if err := w.Write(row); err != nil {
 		return err
 	}
-	if f, ok := w.(connector.Finisher); ok {
-		f.Finish()
+	if finish := connector.WriterHooksOf(w).Finish; finish != nil {
+		finish()
 	}
 	transaction, err := w.Prepare(ctx, 1)
 	if err != nil {

@@ -62,7 +62,7 @@ func TestPartitionedDirectories(t *testing.T) {
 			}
 			b.Release()
 			if checkpoint == 1 {
-				w.(connector.Finisher).Finish()
+				connector.WriterHooksOf(w).Finish()
 			}
 			tx, err := w.Prepare(t.Context(), uint64(checkpoint+1))
 			if err != nil || len(tx.Chunks) != 4*checkpoint {

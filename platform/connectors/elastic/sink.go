@@ -54,7 +54,14 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 	return &Sink{s, &cfg}, err
 }
 
-// Try implements connector.ConnectionTester.
+// Hooks implements connector.HookProvider.
+func (s *Sink) Hooks() connector.SinkHooks {
+	hooks := s.Sink.Hooks()
+	hooks.Try = s.Try
+	return hooks
+}
+
+// Try implements connector.SinkHooks.Try.
 func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	server, err := s.cfg.Server.greet(ctx)
 	if err != nil {

@@ -256,8 +256,8 @@ func TestTimePartitionsAreCompressedAndMarkedComplete(t *testing.T) {
 	if marked := successes(t, dir); len(marked) > 0 {
 		t.Errorf("%q are whole while rows may come", marked)
 	}
-	w.(connector.EndOfInputListener).End()
-	w.(connector.Finisher).Finish()
+	connector.WriterHooksOf(w).End()
+	connector.WriterHooksOf(w).Finish()
 	put(2)
 	if marked := successes(t, dir); !slices.Equal(marked, []string{"at_day=1970-01-01", "at_day=1970-01-02"}) {
 		t.Errorf("%q are whole", marked)

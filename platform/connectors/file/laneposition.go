@@ -71,6 +71,11 @@ func (p lanePosition) encode() connector.Position {
 	return b
 }
 
+// Hooks implements connector.HookProvider.
+func (l *lane) Hooks() connector.ReaderHooks {
+	return connector.ReaderHooks{Keep: l.Keep}
+}
+
 // Position implements connector.Reader. It returns the compact form of the position.
 func (l *lane) Position() connector.Position {
 	p := lanePosition{Read: len(l.read) / nameBytes, After: l.after, Latest: escapeName(l.latest), Version: l.version, Redistributed: l.redistributed, Open: l.open}
@@ -80,7 +85,7 @@ func (l *lane) Position() connector.Position {
 	return p.encode()
 }
 
-// Keep implements connector.PositionSnapshotter.
+// Keep implements connector.ReaderHooks.Keep.
 func (l *lane) Keep(short connector.Position) (connector.Position, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

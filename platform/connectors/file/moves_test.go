@@ -233,7 +233,7 @@ func TestOneTaskReadsAllSplitsOfAWatchedDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	s, err := openSource(t.Context(), connector.Env{}, v, schema.MustParse("n:int64"))
-	if a, ok := s.(connector.SplitAssigner); !ok || a.Assign(connector.Split{ID: laneID(1, 2)}, 2) != 0 {
+	if a := connector.SourceHooksOf(s).Assigner; a == nil || a.Assign(connector.Split{ID: laneID(1, 2)}, 2) != 0 {
 		t.Errorf("got %T, %v", s, err)
 	}
 }

@@ -60,6 +60,11 @@ func (p *partitioned) open(ctx context.Context, name string) (*folder, error) {
 	return f, nil
 }
 
+// Hooks implements connector.HookProvider.
+func (p *partitioned) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{Ripe: p.Ripe, Finish: p.Finish, End: p.End}
+}
+
 // Write distributes the rows to their partition directories.
 func (p *partitioned) Write(b *batch.Batch) error {
 	p.columns = p.columns[:0]
@@ -250,7 +255,7 @@ func (p *partitioned) Prepare(ctx context.Context, checkpoint uint64) (connector
 	return all, err
 }
 
-// Ripe implements connector.CommitRequester.
+// Ripe implements connector.WriterHooks.Ripe.
 func (p *partitioned) Ripe() bool {
 	for _, f := range p.folders {
 		if after := p.sink.cfg.SuccessAfter; f.writer.Ripe() || after > 0 && len(f.writer.open) == 0 && time.Since(f.last) >= after {
@@ -277,7 +282,7 @@ func (p *partitioned) Finish() {
 	}
 }
 
-// End implements connector.EndOfInputListener. It marks every partition directory as complete.
+// End implements connector.WriterHooks.End. It marks every partition directory as complete.
 func (p *partitioned) End() { p.ended = true }
 
 // State returns the open files, each as a length-prefixed directory name and length-prefixed contents.

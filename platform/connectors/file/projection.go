@@ -16,7 +16,7 @@ import (
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 
-// Project implements connector.Projector.
+// Project implements connector.SourceHooks.Project.
 func (s *Source) Project(columns *schema.Schema) connector.Projection {
 	if s.cfg.Rows == nil && (&textLayout{cfg: &s.cfg, options: s.cfg.Text.Said}).Project(columns) == nil {
 		return nil
@@ -34,7 +34,7 @@ func (s *Source) Project(columns *schema.Schema) connector.Projection {
 	}
 }
 
-// Recover implements connector.Recoverer. It reads the header and the metadata of the record's file.
+// Recover implements connector.SourceHooks.Recover. It reads the header and the metadata of the record's file.
 func (s *Source) Recover(ctx context.Context, record *connector.Raw) error {
 	if s.cfg.Rows != nil || record.Topic == Stdio {
 		return errors.New("only the records of text files can be replayed")

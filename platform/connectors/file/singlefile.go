@@ -20,7 +20,7 @@ import (
 // appendMeta marks the transactions of a single file.
 var appendMeta = []byte(`{"append":true}`)
 
-// appendWriter collects the lines of an epoch. It hides the writer's methods for rolling and pushing.
+// appendWriter collects the lines of an epoch. It hides the writer's hooks for rolling and pushing.
 type appendWriter struct {
 	connector.Writer
 	lines *writer

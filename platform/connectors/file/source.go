@@ -106,6 +106,11 @@ func NewSource(cfg SourceConfig) (*Source, error) {
 	return &Source{cfg: cfg, want: selectionOf(cfg.Path, cfg.Watch > 0, cfg.Partitions...)}, nil
 }
 
+// Hooks implements connector.HookProvider.
+func (s *Source) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Settle: s.Settle, Project: s.Project, Recover: s.Recover}
+}
+
 // Splits lists the files by name.
 func (s *Source) Splits(ctx context.Context) ([]connector.Split, error) {
 	switch {

@@ -58,7 +58,7 @@ func (w whole) Open(ctx context.Context, split connector.Split, after connector.
 func (w wholeReader) Next(ctx context.Context) (connector.Fetch, error) {
 	f, err := w.Reader.Next(ctx)
 	if err == nil {
-		f.After, err = w.Reader.(connector.PositionSnapshotter).Keep(f.After)
+		f.After, err = connector.ReaderHooksOf(w.Reader).Keep(f.After)
 	}
 	return f, err
 }

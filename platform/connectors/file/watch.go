@@ -25,6 +25,13 @@ const (
 // which must then find it in the first one's ledger, so one task reads all of them. They still decode concurrently.
 type sharedDirectory struct{ *Source }
 
+// Hooks implements connector.HookProvider.
+func (d sharedDirectory) Hooks() connector.SourceHooks {
+	hooks := d.Source.Hooks()
+	hooks.Assigner = d
+	return hooks
+}
+
 func (sharedDirectory) Restore([]string)                {}
 func (sharedDirectory) Excludes(string) bool            { return false }
 func (sharedDirectory) Assign(connector.Split, int) int { return 0 }
@@ -155,7 +162,7 @@ func listedObject(f *bucket.File) listedFile {
 	return listedFile{size: f.SizeBytes, modified: f.Modified, metadata: remoteMetadata(f)}
 }
 
-// Settle implements connector.PositionReconciler. If the number of lanes has changed, it
+// Settle implements connector.SourceHooks.Settle. If the number of lanes has changed, it
 // redistributes the files that were read.
 func (s *Source) Settle(_ context.Context, at map[string]connector.Position) map[string]connector.Position {
 	if s.cfg.Watch <= 0 {

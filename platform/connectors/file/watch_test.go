@@ -78,7 +78,7 @@ func readSome(t *testing.T, s *Source, id string, after connector.Position, fetc
 			break
 		}
 	}
-	if at, err = r.(connector.PositionSnapshotter).Keep(at); err != nil {
+	if at, err = connector.ReaderHooksOf(r).Keep(at); err != nil {
 		t.Fatal(err)
 	}
 	return rows, rejected, at

@@ -49,6 +49,11 @@ func (w *writer) header() {
 	}
 }
 
+// Hooks implements connector.HookProvider.
+func (w *writer) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{Push: w.Push, Ripe: w.Ripe, Finish: w.Finish}
+}
+
 // Write encodes rows, a line each.
 func (w *writer) Write(b *batch.Batch) error {
 	w.finished = false
@@ -157,7 +162,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 	return t, nil
 }
 
-// Ripe implements connector.CommitRequester.
+// Ripe implements connector.WriterHooks.Ripe.
 func (w *writer) Ripe() bool {
 	if w.out != nil || len(w.open) == 0 {
 		return false
@@ -194,6 +199,11 @@ func (w *writer) Close() error {
 		return nil
 	}
 	return w.file.Close()
+}
+
+// Hooks implements connector.HookProvider.
+func (s *Sink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{Try: s.Try, Rollbacks: s}
 }
 
 // Publish creates a transaction's file whole. That it is there says that it was

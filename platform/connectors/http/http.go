@@ -161,6 +161,11 @@ type sink struct {
 	retryFor  time.Duration
 }
 
+// Hooks implements connector.HookProvider.
+func (s *sink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{Try: s.Try}
+}
+
 // Close closes idle connections.
 func (s *sink) Close() error {
 	s.client.CloseIdleConnections()

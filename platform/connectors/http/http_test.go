@@ -154,7 +154,7 @@ func TestOnlyTheRowsThatAServerRejectsAreSkipped(t *testing.T) {
 		t.Fatal(err)
 	}
 	var refused *connector.Refused
-	if err := w.(connector.Pusher).Push(t.Context()); !errors.As(err, &refused) || len(refused.Rows) != 2 {
+	if err := connector.WriterHooksOf(w).Push(t.Context()); !errors.As(err, &refused) || len(refused.Rows) != 2 {
 		t.Fatalf("%v", err)
 	}
 	for i, want := range []int64{13, 77} {

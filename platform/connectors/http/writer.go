@@ -45,7 +45,12 @@ func (s *sink) Open(ctx context.Context, _ connector.WriterID) (connector.Writer
 	return &writer{sink: s, ctx: ctx, encoder: encoder, run: rand.Text()}, nil
 }
 
-// BeginDeferred implements connector.DeferredWriter.
+// Hooks implements connector.HookProvider.
+func (w *writer) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{Push: w.Push, Sent: w.Sent, BeginDeferred: w.BeginDeferred}
+}
+
+// BeginDeferred implements connector.WriterHooks.BeginDeferred.
 func (w *writer) BeginDeferred(id connector.WriterID, transaction uint64) {
 	w.run, w.written = fmt.Sprintf("%q %d %q %d %d", id.Pipeline, id.Born, id.Sink, id.Task, transaction), 0
 }

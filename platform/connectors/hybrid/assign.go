@@ -11,6 +11,13 @@ import (
 // a file between them.
 type historyOnOneTask struct{ *Source }
 
+// Hooks implements connector.HookProvider.
+func (h historyOnOneTask) Hooks() connector.SourceHooks {
+	hooks := h.Source.Hooks()
+	hooks.Assigner = h
+	return hooks
+}
+
 func (historyOnOneTask) Restore([]string)     {}
 func (historyOnOneTask) Excludes(string) bool { return false }
 

@@ -51,6 +51,12 @@ const (
 	live = "live "
 )
 
+// Hooks implements connector.HookProvider. It omits the other hooks of the live source, which would receive the split
+// names and the records of both sources.
+func (s *Source) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Own: connector.SourceHooksOf(s.cfg.Live).Own, Join: s.Join, Settle: s.Settle}
+}
+
 // Splits returns the historical splits, then the live ones.
 func (s *Source) Splits(ctx context.Context) ([]connector.Split, error) {
 	before, err := s.cfg.Past.Splits(ctx)
@@ -90,14 +96,14 @@ func (s *Source) Discover(ctx context.Context) ([]connector.Split, error) {
 	return named(before, after), err
 }
 
-// Settle implements connector.PositionReconciler. It restores the progress of the historical source from a checkpoint.
+// Settle implements connector.SourceHooks.Settle. It restores the progress of the historical source from a checkpoint.
 func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) map[string]connector.Position {
 	own := part(at, live)
 	if reading := part(at, past); len(own)+len(reading) > 0 {
 		s.broken = s.gate.restore(reading)
 	}
-	if l, ok := s.cfg.Live.(connector.PositionReconciler); ok && len(own) > 0 {
-		for id, p := range l.Settle(ctx, own) {
+	if settle := connector.SourceHooksOf(s.cfg.Live).Settle; settle != nil && len(own) > 0 {
+		for id, p := range settle(ctx, own) {
 			at[live+id] = p
 		}
 	}
@@ -115,14 +121,7 @@ func part(at map[string]connector.Position, of string) map[string]connector.Posi
 	return own
 }
 
-// Own implements connector.OwnerSetter.
-func (s *Source) Own(owner string) {
-	if l, ok := s.cfg.Live.(connector.OwnerSetter); ok {
-		l.Own(owner)
-	}
-}
-
-// Join implements connector.GroupJoiner.
+// Join implements connector.SourceHooks.Join.
 func (s *Source) Join(group string) error {
 	if s.cfg.NATS == nil {
 		return fmt.Errorf("%w: reading historical files in parallel requires a Weir server; set the parallelism to 1", connector.ErrPermanent)
@@ -130,8 +129,8 @@ func (s *Source) Join(group string) error {
 	if err := s.gate.join(s.cfg.NATS, group); err != nil {
 		return err
 	}
-	if l, ok := s.cfg.Live.(connector.GroupJoiner); ok {
-		return l.Join(group)
+	if join := connector.SourceHooksOf(s.cfg.Live).Join; join != nil {
+		return join(group)
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package hybrid
 
 import (
 	"context"
-	"errors"
 
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -74,18 +73,9 @@ func (r *reader) cut(b *batch.Batch) *batch.Batch {
 	return v
 }
 
-// Waiting implements connector.LagReporter.
-func (r *reader) Waiting(ctx context.Context) (uint64, error) {
-	if w, ok := r.Reader.(connector.LagReporter); ok {
-		return w.Waiting(ctx)
-	}
-	return 0, errors.ErrUnsupported
-}
-
-// Keep implements connector.PositionSnapshotter.
-func (r *reader) Keep(p connector.Position) (connector.Position, error) {
-	if k, ok := r.Reader.(connector.PositionSnapshotter); ok {
-		return k.Keep(p)
-	}
-	return p, nil
+// Hooks implements connector.HookProvider.
+func (r *reader) Hooks() connector.ReaderHooks {
+	hooks := connector.ReaderHooksOf(r.Reader)
+	hooks.Superseded = nil // a hybrid source does not filter replayed dead letters
+	return hooks
 }

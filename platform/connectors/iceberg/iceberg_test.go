@@ -543,7 +543,7 @@ func TestRowsWaitForACommitThroughCheckpointsAndNewColumns(t *testing.T) {
 	err = w.Write(b)
 	b.Release()
 	txn, prepared := w.Prepare(t.Context(), 1)
-	if err := errors.Join(err, prepared); err != nil || len(txn.Chunks) > 0 || w.(connector.CommitRequester).Ripe() {
+	if err := errors.Join(err, prepared); err != nil || len(txn.Chunks) > 0 || connector.WriterHooksOf(w).Ripe() {
 		t.Fatal("one row is worth a commit: ", err)
 	}
 	state := w.State()
@@ -556,7 +556,7 @@ func TestRowsWaitForACommitThroughCheckpointsAndNewColumns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.(connector.Finisher).Finish()
+		connector.WriterHooksOf(w).Finish()
 		txn, err := w.Prepare(t.Context(), 2)
 		if err == nil {
 			err = s.Publish(t.Context(), txn)

@@ -123,6 +123,11 @@ func (s *mirrorSink) acquire(table string) (_ *Sink, release func()) {
 	return sink, func() { s.stores <- store }
 }
 
+// Hooks implements connector.HookProvider.
+func (s *mirrorSink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{StaleTables: s.StaleTables}
+}
+
 // Open checks the access to the namespace, unless the job is restored.
 func (s *mirrorSink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
 	if !connector.CallerOf(ctx).Restored {

@@ -57,6 +57,11 @@ type mirrorHeader struct {
 	Predecessors []string          `json:"predecessors,omitempty"`
 }
 
+// Hooks implements connector.HookProvider.
+func (w *mirrorWriter) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{Ripe: w.Ripe, Finish: w.Finish}
+}
+
 func (w *mirrorWriter) Write(b *batch.Batch) error {
 	if w.bytes == 0 {
 		w.since, w.finished = time.Now(), false
@@ -99,10 +104,10 @@ func (w *mirrorWriter) due() bool {
 	return w.bytes > 0 && (w.finished || w.Buffered() > 0 || time.Since(w.since) >= w.sink.cfg.CommitEvery)
 }
 
-// Ripe implements connector.CommitRequester.
+// Ripe implements connector.WriterHooks.Ripe.
 func (w *mirrorWriter) Ripe() bool { return w.due() || w.sink.Unsaved() }
 
-// Finish implements connector.Finisher.
+// Finish implements connector.WriterHooks.Finish.
 func (w *mirrorWriter) Finish() { w.finished = true }
 
 func (w *mirrorWriter) Prepare(_ context.Context, checkpoint uint64) (connector.Transaction, error) {

@@ -68,6 +68,11 @@ func NewSink(cfg Config) *Sink {
 	return s
 }
 
+// Hooks implements connector.HookProvider.
+func (s *Sink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{Try: s.Try, Rollbacks: s}
+}
+
 // Open starts a writer, and creates the table if it does not exist.
 func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
 	input, err := newChangelog(s.cfg.Schema, s.cfg.Key)
@@ -88,7 +93,7 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 	return &writer{sink: s, id: id, table: m, plan: p, input: input}, nil
 }
 
-// Try implements connector.ConnectionTester.
+// Try implements connector.SinkHooks.Try.
 func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	m, err := s.catalog.load(ctx)
 	if errors.Is(err, errNoTable) {

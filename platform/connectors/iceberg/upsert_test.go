@@ -114,7 +114,7 @@ func randomChanges(t *testing.T, l *lake, partition string) {
 			apply(t, w, cities, model[id])
 		}
 		if checkpoint%3 != 1 { // otherwise the changes stay in the writer's state
-			w.(connector.Finisher).Finish()
+			connector.WriterHooksOf(w).Finish()
 		}
 		txn, err := w.Prepare(t.Context(), checkpoint)
 		if err != nil {

@@ -31,6 +31,11 @@ type writer struct {
 	contents [][]byte
 }
 
+// Hooks implements connector.HookProvider.
+func (w *writer) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{Ripe: w.Ripe, Finish: w.Finish, TableID: w.TableID, CheckReplacement: w.CheckReplacement}
+}
+
 // Write buffers rows.
 func (w *writer) Write(b *batch.Batch) error {
 	if b.Kinds != nil && len(w.input.key) == 0 {
@@ -72,7 +77,7 @@ func (w *writer) Buffered() int {
 	return len(w.open)
 }
 
-// Ripe implements connector.CommitRequester.
+// Ripe implements connector.WriterHooks.Ripe.
 func (w *writer) Ripe() bool {
 	if len(w.open) == 0 {
 		return false
@@ -87,7 +92,7 @@ func (w *writer) turn(at time.Time) time.Time {
 	return at.Add(time.Duration(xxhash.Sum64String(w.id.Pipeline+w.id.Sink) % uint64(every))).Truncate(every)
 }
 
-// Finish implements connector.Finisher.
+// Finish implements connector.WriterHooks.Finish.
 func (w *writer) Finish() { w.finished = true }
 
 // Prepare encodes the buffered rows as files if a commit is due. The last chunk contains the metadata of the others.
@@ -131,7 +136,7 @@ func (w *writer) encode(p *plan, layout changelog, buffered []byte) error {
 // Flush does nothing, because rows become visible only after their checkpoint.
 func (w *writer) Flush(context.Context) error { return nil }
 
-// TableID implements connector.TableIdentifier.
+// TableID implements connector.WriterHooks.TableID.
 func (w *writer) TableID() string {
 	if len(w.sink.cfg.Key) == 0 {
 		return ""
@@ -139,7 +144,7 @@ func (w *writer) TableID() string {
 	return cmp.Or(w.sink.changed.Load(), w.table).TableUUID().String()
 }
 
-// CheckReplacement implements connector.TableIdentifier.
+// CheckReplacement implements connector.WriterHooks.CheckReplacement.
 func (*writer) CheckReplacement(string) (string, error) {
 	return "the sink's table has been replaced or created again, so it may lack earlier rows; " +
 		"to write all rows again, apply the unchanged file with --backfill", nil

@@ -85,6 +85,11 @@ func (f *flight) land(ctx context.Context, c *client) error {
 	return f.err()
 }
 
+// Hooks implements connector.HookProvider.
+func (w *directWriter) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{Mark: w.Mark, TableID: w.TableID, CheckReplacement: w.CheckReplacement}
+}
+
 // Write sends the rows of b. It blocks while too much data is unacknowledged.
 func (w *directWriter) Write(b *batch.Batch) error {
 	if err := w.flight.err(); err != nil {

@@ -48,7 +48,7 @@ func (p *keyPlacement) partitioner() kgo.Partitioner {
 	})
 }
 
-// TableID implements connector.TableIdentifier.
+// TableID implements connector.WriterHooks.TableID.
 func (p *keyPlacement) TableID() string {
 	if p.topic == "" {
 		return ""
@@ -63,7 +63,7 @@ func (p *keyPlacement) incarnation() string {
 	return hex.EncodeToString(p.topicID[:])
 }
 
-// CheckReplacement implements connector.TableIdentifier.
+// CheckReplacement implements connector.WriterHooks.CheckReplacement.
 func (p *keyPlacement) CheckReplacement(earlier string) (warning string, err error) {
 	rest, sameName := strings.CutPrefix(earlier, p.topic+":")
 	count, incarnation, _ := strings.Cut(rest, ":")

@@ -16,8 +16,8 @@ func TestAnUpsertSinkStopsAtAddedPartitions(t *testing.T) {
 		name := topic(t, 1)
 		s := sinkOf(t, SinkConfig{Topic: name, NewKey: byText, Mode: connector.Upsert, Guarantee: guarantee})
 		w, err := s.Open(t.Context(), connector.WriterID{Pipeline: name, Sink: "sink"})
-		table, ok := w.(connector.TableIdentifier)
-		if err != nil || !ok {
+		table := connector.WriterHooksOf(w)
+		if err != nil || table.TableID == nil {
 			t.Fatalf("opened %T: %v", w, err)
 		}
 		first := table.TableID()

@@ -98,6 +98,14 @@ type mirrorTopic struct {
 	traits          *traits // only for the writer
 }
 
+// Hooks implements connector.HookProvider.
+func (s *mirrorSink) Hooks() connector.SinkHooks {
+	hooks := s.Sink.Hooks()
+	hooks.Rollbacks = s
+	hooks.StaleTables = s.StaleTables
+	return hooks
+}
+
 func (s *mirrorSink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
 	if !connector.CallerOf(ctx).Restored {
 		if err := s.client.ask(ctx, s.client.Ping); err != nil {

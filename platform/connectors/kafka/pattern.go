@@ -80,6 +80,11 @@ func newPatternSource(cfg SourceConfig) (*patternSource, error) {
 	return &patternSource{cfg: cfg, client: cl, known: map[string]bool{}, sources: map[string]*Source{}}, nil
 }
 
+// Hooks implements connector.HookProvider.
+func (s *patternSource) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Assigner: s, Project: s.cfg.projection, Recover: s.cfg.Projector.Recover}
+}
+
 // Restore implements connector.SplitAssigner.
 func (s *patternSource) Restore(splits []string) {
 	s.mu.Lock()

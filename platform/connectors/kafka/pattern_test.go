@@ -32,7 +32,7 @@ func patternSourceOf(t *testing.T, pattern, start string, restored ...string) *p
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = s.Close() })
-	s.(connector.SplitAssigner).Restore(restored)
+	connector.SourceHooksOf(s).Assigner.Restore(restored)
 	return s.(*patternSource)
 }
 

@@ -1,15 +1,13 @@
 package kafka
 
 import (
-	"context"
-
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/projection"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-func newProjector(env connector.Env, v connector.Values, cfg *SourceConfig, all *recordLayout, name string, o format.Options) connector.Recoverer {
+func newProjector(env connector.Env, v connector.Values, cfg *SourceConfig, all *recordLayout, name string, o format.Options) *projection.Layout {
 	return &projection.Layout{
 		Rows: cfg.Schema, Metadata: cfg.Metadata, Value: all.value, Format: name, Options: o, OriginPrefix: "kafka:",
 		NewDecoder: func(name string, columns *schema.Schema, o format.Options) (format.Decoder, error) {
@@ -26,26 +24,7 @@ func newProjector(env connector.Env, v connector.Values, cfg *SourceConfig, all 
 	}
 }
 
-// Project implements connector.Projector.
-func (s *Source) Project(columns *schema.Schema) connector.Projection {
-	return s.cfg.projection(columns)
-}
-
-// Project implements connector.Projector.
-func (s *patternSource) Project(columns *schema.Schema) connector.Projection {
-	return s.cfg.projection(columns)
-}
-
-// Recover implements connector.Recoverer.
-func (s *Source) Recover(ctx context.Context, r *connector.Raw) error {
-	return s.cfg.Projector.Recover(ctx, r)
-}
-
-// Recover implements connector.Recoverer.
-func (s *patternSource) Recover(ctx context.Context, r *connector.Raw) error {
-	return s.cfg.Projector.Recover(ctx, r)
-}
-
+// projection implements connector.SourceHooks.Project.
 func (c *SourceConfig) projection(columns *schema.Schema) connector.Projection {
 	if c.Projector == nil {
 		return nil

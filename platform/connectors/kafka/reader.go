@@ -134,6 +134,11 @@ func (r *reader) lose(lost connector.DataLost, next int64) error {
 	return nil
 }
 
+// Hooks implements connector.HookProvider.
+func (r *reader) Hooks() connector.ReaderHooks {
+	return connector.ReaderHooks{Waiting: r.Waiting}
+}
+
 // Next returns the records that have arrived.
 func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.empty {

@@ -104,6 +104,11 @@ func (s *Sink) called() string {
 	return "topic " + s.cfg.Topic
 }
 
+// Hooks implements connector.HookProvider.
+func (s *Sink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{Rollbacks: s}
+}
+
 // Open starts a writer.
 func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
 	w, err := s.open(ctx, id)

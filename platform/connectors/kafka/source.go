@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/connectors/shared/projection"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/recordmeta"
@@ -52,8 +53,8 @@ type SourceConfig struct {
 	// Metadata describes the last columns of the schema. The other columns are decoded from the records.
 	Metadata   []recordmeta.Column
 	NewDecoder func() format.Decoder
-	// Projector implements Source.Project. It can be nil.
-	Projector connector.Recoverer
+	// Projector decodes rejected records again. It can be nil.
+	Projector *projection.Layout
 	// Project implements Source.NewDecoder.
 	Project func(columns *schema.Schema) (format.Decoder, error)
 	// Tombstones is set if the decoder accepts records without a value. Otherwise they are skipped.
@@ -112,6 +113,11 @@ func NewSource(cfg SourceConfig) (*Source, error) {
 		return nil, err
 	}
 	return &Source{cfg: cfg, client: cl, fetcher: newFetcher(cl, cfg.Uncommitted, cfg.Memory)}, nil
+}
+
+// Hooks implements connector.HookProvider.
+func (s *Source) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Settle: s.Settle, Project: s.cfg.projection, Recover: s.cfg.Projector.Recover}
 }
 
 // Splits returns the partitions in numeric order.

@@ -40,6 +40,11 @@ type lane struct {
 // partitioner chooses partitions by keys as Kafka's own clients do.
 var partitioner = kgo.StickyKeyPartitioner(nil)
 
+// Hooks implements connector.HookProvider.
+func (w *writer) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{TableID: w.TableID, CheckReplacement: w.CheckReplacement}
+}
+
 // Write encodes the rows of b.
 func (w *writer) Write(b *batch.Batch) error { return w.encoding.rows(b, w.add) }
 

@@ -57,6 +57,11 @@ func NewCapture(cfg CaptureConfig) *Capture { return &Capture{cfg: cfg} }
 
 const changesSplit = "changes"
 
+// Hooks implements connector.HookProvider.
+func (s *Capture) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{OpenLog: s.OpenLog, RequestResync: s.RequestResync}
+}
+
 // Splits returns the single split.
 func (s *Capture) Splits(context.Context) ([]connector.Split, error) {
 	return []connector.Split{{ID: changesSplit}}, nil
@@ -123,7 +128,7 @@ func (s *Capture) Open(ctx context.Context, split connector.Split, after connect
 	return cdc.SingleTable{LogReader: l}, nil
 }
 
-// OpenLog implements connector.LogSource.
+// OpenLog implements connector.SourceHooks.OpenLog.
 func (s *Capture) OpenLog(ctx context.Context, tables []connector.LogTable) (connector.LogReader, error) {
 	return s.openLog(ctx, tables, true)
 }

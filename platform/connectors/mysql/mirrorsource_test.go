@@ -31,7 +31,7 @@ func TestAMirrorAppliesTheLastChangesOfADroppedTableOrColumn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		reader, err := source.(connector.LogSource).OpenLog(ctx, []connector.LogTable{{After: position}})
+		reader, err := connector.SourceHooksOf(source).OpenLog(ctx, []connector.LogTable{{After: position}})
 		events := map[string][]string{}
 		for err == nil && (!slices.Contains(events[last], "sweep") || reader.Progress().InTransaction || reader.Progress().Snapshot != "") {
 			var f connector.LogFetch

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/valuerange"
 )
 
@@ -12,6 +13,13 @@ type restrictedScan struct {
 	*database.Scan
 	database.SplitPlacement
 	cfg ScanConfig
+}
+
+// Hooks implements connector.HookProvider.
+func (s *restrictedScan) Hooks() connector.SourceHooks {
+	hooks := s.Scan.Hooks()
+	hooks.Assigner = s
+	return hooks
 }
 
 // Restrict implements valuerange.Restricter.

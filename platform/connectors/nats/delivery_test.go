@@ -37,7 +37,7 @@ func TestASinkIsExactlyOnceIfAStreamAllowsIt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, direct := w.(connector.GuaranteeReporter); direct == want {
+		if direct := connector.WriterHooksOf(w).Guarantee == connector.AtLeastOnce; direct == want {
 			t.Errorf("%s: exactly-once is %t, want %t", options, !direct, want)
 		}
 		w.Close()

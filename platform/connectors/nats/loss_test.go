@@ -239,14 +239,14 @@ func TestASinkDetectsARollbackButNotAPurge(t *testing.T) {
 	f.must(errors.Join(err, os.CopyFS(backup, os.DirFS(dir))))
 	s, sink = start(dir)
 	marks, err = publish(sink, 2, marks)
-	f.must(errors.Join(err, f.stream.Purge(t.Context()), sink.(connector.RollbackDetector).CheckMarks(t.Context(), marks)))
+	f.must(errors.Join(err, f.stream.Purge(t.Context()), connector.SinkHooksOf(sink).Rollbacks.CheckMarks(t.Context(), marks)))
 	s.Close()
 	s, sink = start(backup)
 	defer s.Close()
 	for _, regrown := range []int{0, 5} {
 		f.put("rows.other", regrown)
 		_, published := publish(sink, 3, marks)
-		for _, err := range []error{published, sink.(connector.RollbackDetector).CheckMarks(t.Context(), marks)} {
+		for _, err := range []error{published, connector.SinkHooksOf(sink).Rollbacks.CheckMarks(t.Context(), marks)} {
 			if lost, ok := errors.AsType[*connector.OutputLost](err); !ok || lost.Found != 1 {
 				t.Errorf("after %d other messages: got %v, want the loss of checkpoint 2", regrown, err)
 			}

@@ -35,6 +35,11 @@ func (m *message) origin(writer string) (checkpoint uint64, count uint32, ok boo
 	return checkpoint, count, err == nil
 }
 
+// Hooks implements connector.HookProvider.
+func (s *sink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{Rollbacks: s}
+}
+
 // CheckMarks implements connector.RollbackDetector.
 func (s *sink) CheckMarks(ctx context.Context, marks []connector.Mark) error {
 	s.mu.Lock()

@@ -33,7 +33,7 @@ func testMarkSearch(t *testing.T, f *fixture, options string, counts ...int) {
 	s := f.sink(nil, options)
 	check := func(pipeline string, want uint64) {
 		t.Helper()
-		marks, err := s.(connector.RollbackDetector).ReadMarks(t.Context(), connector.WriterID{Pipeline: pipeline})
+		marks, err := connector.SinkHooksOf(s).Rollbacks.ReadMarks(t.Context(), connector.WriterID{Pipeline: pipeline})
 		if f.must(err); len(marks) != int(min(want, 1)) || want > 0 && marks[0].Checkpoint != want {
 			t.Errorf("got %+v, want checkpoint %d", marks, want)
 		}
@@ -67,7 +67,7 @@ func TestLostOutputIsDetectedAfterOtherPublishersHaveWritten(t *testing.T) {
 				f.must(f.stream.Purge(t.Context(), jetstream.WithPurgeSubject("rows.out")))
 			}
 			f.put(subject, 2)
-			err := s.(connector.RollbackDetector).CheckMarks(t.Context(), txn.Marks)
+			err := connector.SinkHooksOf(s).Rollbacks.CheckMarks(t.Context(), txn.Marks)
 			if lost := errors.As(err, new(*connector.OutputLost)); lost != (fate == "lost") || !lost && err != nil {
 				t.Errorf("%s, %s: got %v", subject, fate, err)
 			}

@@ -45,7 +45,7 @@ func (p *position) wasRead(m *message) bool {
 	return read
 }
 
-// Settle implements connector.PositionReconciler.
+// Settle implements connector.SourceHooks.Settle.
 func (s *source) Settle(_ context.Context, at map[string]connector.Position) map[string]connector.Position {
 	splits := s.splitList()
 	if len(at) == 0 || s.stream == "" || slices.ContainsFunc(splits, func(split connector.Split) bool { return at[split.ID] != nil }) {

@@ -96,6 +96,11 @@ func splitOf(subject string, splits int) int {
 	return int((hash ^ hash>>32) % uint64(splits))
 }
 
+// Hooks implements connector.HookProvider.
+func (s *source) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Settle: s.Settle, Project: s.Project, Recover: s.Recover, ConcurrentOpen: true}
+}
+
 // Splits implements connector.Source.
 func (s *source) Splits(context.Context) ([]connector.Split, error) { return s.splitList(), nil }
 
@@ -133,16 +138,13 @@ func (s *source) checkRetention(info *jetstream.StreamInfo) error {
 	return nil
 }
 
-// Recover implements connector.Recoverer.
+// Recover implements connector.SourceHooks.Recover.
 func (s *source) Recover(ctx context.Context, r *connector.Raw) error {
 	if len(r.Key) == 0 && len(s.Metadata) > 0 {
 		return errors.New("the table has metadata columns, but the dead letter does not contain the subject")
 	}
 	return s.Layout.Recover(ctx, r)
 }
-
-// Beside implements connector.ConcurrentOpener.
-func (s *source) Beside() {}
 
 // Watched implements connector.Watched.
 func (s *source) Watched() bool { return s.stream != "" && !s.sleepless.Load() }

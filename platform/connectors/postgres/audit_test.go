@@ -221,7 +221,7 @@ func TestAPublicationIsDroppedWithItsLastSlot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		source.(connector.OwnerSetter).Own(owner)
+		connector.SourceHooksOf(source).Own(owner)
 		_ = databasetest.Follow(t, source, nil).Close()
 	}
 	for i, want := range []string{"1 1", "0 0"} {

@@ -89,6 +89,11 @@ func (s *Capture) warn(text string) {
 
 const changesSplit = "changes"
 
+// Hooks implements connector.HookProvider.
+func (s *Capture) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Own: s.Own, OpenLog: s.OpenLog, RequestResync: s.RequestResync}
+}
+
 // Own derives the slot name from the owner, unless the options specify one. A preview does not use a pipeline's named
 // slot, except with start = slot.
 func (s *Capture) Own(owner string) {
@@ -188,7 +193,7 @@ func (s *Capture) Open(ctx context.Context, split connector.Split, after connect
 	return cdc.SingleTable{LogReader: l}, nil
 }
 
-// OpenLog implements connector.LogSource.
+// OpenLog implements connector.SourceHooks.OpenLog.
 func (s *Capture) OpenLog(ctx context.Context, tables []connector.LogTable) (connector.LogReader, error) {
 	return s.openLog(ctx, tables, true)
 }

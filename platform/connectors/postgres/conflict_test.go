@@ -77,7 +77,7 @@ func TestARowIsReplacedInAPartialUniqueIndex(t *testing.T) {
 		members = append(members, connector.GroupMember{Sink: sink, Transactions: []connector.Transaction{databasetest.PrepareChanges(t, w, 1, c[1])},
 			Reject: func(r *connector.Refused) error { return r }})
 	}
-	if err := members[0].Sink.(connector.GroupPublisher).PublishGroup(t.Context(), members); err != nil {
+	if err := connector.SinkHooksOf(members[0].Sink).PublishGroup(t.Context(), members); err != nil {
 		t.Fatal(err)
 	}
 	databasetest.Same(t, s.Rows(t, "SELECT p.n, c.n FROM "+name+" AS p LEFT JOIN "+child+" AS c ON c.s = p.n AND p.s"), []string{"2 7"})

@@ -23,7 +23,7 @@ func TestForeignKeysOfPartitionsOrderACommitGroup(t *testing.T) {
 		}
 		members = append(members, connector.GroupMember{Sink: sink, Transactions: []connector.Transaction{databasetest.PrepareChanges(t, w, 1, "1:a")}})
 	}
-	if err := members[0].Sink.(connector.GroupPublisher).PublishGroup(t.Context(), members); err != nil {
+	if err := connector.SinkHooksOf(members[0].Sink).PublishGroup(t.Context(), members); err != nil {
 		t.Fatal(err)
 	}
 	databasetest.Same(t, s.Rows(t, "SELECT attempt FROM "+parent+"_child"), []string{"1"}) // a failed insert would have used a number

@@ -132,7 +132,7 @@ func TestUnchangedToastValuesAreNotReadFromTheTable(t *testing.T) {
 	name := s.Table(t, "n bigint PRIMARY KEY, s text, v int")
 	s.Exec(t, "ALTER TABLE "+name+" ALTER s SET STORAGE EXTERNAL; INSERT INTO "+name+" VALUES (1, repeat('a', 3000), 0)")
 	source := sharedSlot(t, schema.MustParse("n:int64,s:utf8?,v:int32?"), nil)(name)
-	l, err := source.(connector.LogSource).OpenLog(t.Context(), []connector.LogTable{{Source: source, StoredValues: true}})
+	l, err := connector.SourceHooksOf(source).OpenLog(t.Context(), []connector.LogTable{{Source: source, StoredValues: true}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,7 +162,7 @@ func TestToastValuesAreReadFromTheTableAfterADeadLetter(t *testing.T) {
 	var at connector.Position
 	read := func(sql string, want ...string) { // with a new reader each time
 		t.Helper()
-		l, err := source.(connector.LogSource).OpenLog(t.Context(), []connector.LogTable{{Source: source, After: at, StoredValues: true}})
+		l, err := connector.SourceHooksOf(source).OpenLog(t.Context(), []connector.LogTable{{Source: source, After: at, StoredValues: true}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -215,7 +215,7 @@ func TestAServerWithoutFreeSlotsIsReported(t *testing.T) {
 	})
 	s.Exec(t, "SELECT pg_create_physical_replication_slot('filler_' || n) FROM generate_series(1, current_setting('max_replication_slots')::int - (SELECT count(*) FROM pg_replication_slots)) AS n")
 	source := sharedSlot(t, databasetest.Balances, nil)(s.Table(t, balances))
-	_, err := source.(connector.LogSource).OpenLog(t.Context(), []connector.LogTable{{Source: source}})
+	_, err := connector.SourceHooksOf(source).OpenLog(t.Context(), []connector.LogTable{{Source: source}})
 	databasetest.Permanent(t, err, "has no free replication slot")
 }
 
@@ -273,6 +273,6 @@ func TestAPartitionIsNotReadAsItsParent(t *testing.T) {
 	s.Exec(t, fmt.Sprintf("DROP TABLE %s; CREATE TABLE %[1]s (%s) PARTITION BY RANGE (n); CREATE TABLE %[1]s_all PARTITION OF %[1]s DEFAULT", table, balances))
 	source := sharedSlot(t, databasetest.Balances, func(c *CaptureConfig) { c.DefaultPublication = false })
 	parent := source(table)
-	_, err := parent.(connector.LogSource).OpenLog(t.Context(), []connector.LogTable{{Source: parent}, {Source: source(table + "_all")}})
+	_, err := connector.SourceHooksOf(parent).OpenLog(t.Context(), []connector.LogTable{{Source: parent}, {Source: source(table + "_all")}})
 	databasetest.Permanent(t, err, "only as part of its parent table")
 }

@@ -71,9 +71,9 @@ func (f *mirrorFollower) restart(options string) {
 		f.source, err = mirrorSource.Open(f.ctx, connector.Env{Dial: at.Dial, Log: at.Log}, v, mirror.Events)
 	}
 	if err == nil {
-		f.source.(connector.OwnerSetter).Own(f.schema)
-		f.source.(connector.Resyncer).RequestResync(f.requests)
-		f.reader, err = f.source.(connector.LogSource).OpenLog(f.ctx, []connector.LogTable{{After: after}})
+		connector.SourceHooksOf(f.source).Own(f.schema)
+		connector.SourceHooksOf(f.source).RequestResync(f.requests)
+		f.reader, err = connector.SourceHooksOf(f.source).OpenLog(f.ctx, []connector.LogTable{{After: after}})
 	}
 	if err != nil {
 		f.t.Fatal(err)
@@ -138,11 +138,11 @@ func TestAMirrorOfARestoredDumpRequiresAResync(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.exec("DROP TABLE @.a; CREATE TABLE @.a (id int PRIMARY KEY)")
-	if _, err := f.source.(connector.LogSource).OpenLog(f.ctx, tables); !errors.As(err, new(*connector.DataLost)) {
+	if _, err := connector.SourceHooksOf(f.source).OpenLog(f.ctx, tables); !errors.As(err, new(*connector.DataLost)) {
 		t.Fatalf("got the error %v", err)
 	}
-	f.source.(connector.Resyncer).RequestResync([]connector.ResyncRequest{{ID: 1}})
-	reader, err := f.source.(connector.LogSource).OpenLog(f.ctx, tables)
+	connector.SourceHooksOf(f.source).RequestResync([]connector.ResyncRequest{{ID: 1}})
+	reader, err := connector.SourceHooksOf(f.source).OpenLog(f.ctx, tables)
 	if err != nil {
 		t.Fatal(err)
 	}

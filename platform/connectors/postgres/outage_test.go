@@ -37,7 +37,7 @@ func TestRestoredSinksOpenDuringAnOutage(t *testing.T) {
 	}
 	for _, up := range []bool{false, true} {
 		available.Store(up)
-		if err := members[0].Sink.(connector.GroupPublisher).PublishGroup(ctx, members); (err == nil) != up || errors.Is(err, connector.ErrPermanent) {
+		if err := connector.SinkHooksOf(members[0].Sink).PublishGroup(ctx, members); (err == nil) != up || errors.Is(err, connector.ErrPermanent) {
 			t.Fatalf("available %v: %v", up, err)
 		}
 	}

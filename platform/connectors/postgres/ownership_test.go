@@ -51,7 +51,7 @@ func (s *namedSlot) run(pipeline string, after connector.Position) (connector.Po
 	if err != nil {
 		return nil, err
 	}
-	source.(connector.OwnerSetter).Own(connector.Owner(pipeline, "source"))
+	connector.SourceHooksOf(source).Own(connector.Owner(pipeline, "source"))
 	r, err := source.Open(s.Context(), connector.Split{ID: changesSplit}, after)
 	if err != nil {
 		return nil, err

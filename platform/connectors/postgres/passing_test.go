@@ -74,7 +74,7 @@ func TestAPreviewLeavesNothingBehind(t *testing.T) {
 			t.Fatal(err)
 		}
 		owner := connector.Owner("trial", "x")
-		source.(connector.OwnerSetter).Own(owner)
+		connector.SourceHooksOf(source).Own(owner)
 		f := databasetest.Follow(t, source, nil)
 		databasetest.Same(t, f.Take(1), []string{`+{"n":1,"s":"a"}`})
 		if follows {

@@ -54,7 +54,7 @@ func TestALockedTableDelaysOnlyItsOwnResync(t *testing.T) {
 	}
 	r.Tables[0][7] = 7 // the table has no such row
 	r.Checkpoint()
-	requested.(connector.Resyncer).RequestResync([]connector.ResyncRequest{{ID: 1}})
+	connector.SourceHooksOf(requested).RequestResync([]connector.ResyncRequest{{ID: 1}})
 	r.Restart()
 	locker, err := at.connect(t.Context(), nil)
 	if err == nil {

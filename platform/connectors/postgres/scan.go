@@ -52,6 +52,11 @@ type Scan struct {
 // NewScan returns a source that connects when a split is opened.
 func NewScan(cfg ScanConfig) *Scan { return &Scan{cfg: cfg} }
 
+// Hooks implements connector.HookProvider.
+func (s *Scan) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Assigner: s, CheckEnded: s.CheckEnded}
+}
+
 // Splits distributes the table's pages among the splits.
 func (s *Scan) Splits(context.Context) ([]connector.Split, error) {
 	out := make([]connector.Split, s.cfg.Splits)

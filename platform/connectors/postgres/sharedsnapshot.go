@@ -37,7 +37,7 @@ func (s *Scan) resumption() *database.Resumption {
 	return database.NewResumption("table "+string(s.cfg.Table), s.cfg.OnChange, group, s.cfg.Schema.Names(), s.cfg.Key, s.cfg.Ranges)
 }
 
-// CheckEnded implements connector.EndedSplitChecker.
+// CheckEnded implements connector.SourceHooks.CheckEnded.
 func (s *Scan) CheckEnded(ctx context.Context, split connector.Split, end connector.Position) error {
 	return s.resumption().CheckEnded(ctx, s, split, end)
 }

@@ -18,7 +18,7 @@ type resolvedName struct{ requested, resolved, oid string }
 
 const pinSeparator = "\x00"
 
-// TableID implements connector.TablePinner.
+// TableID implements database.TablePin.
 func (p *tablePin) TableID() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -28,7 +28,7 @@ func (p *tablePin) TableID() string {
 	return strings.Join([]string{p.pinned.requested, p.pinned.resolved, p.pinned.oid}, pinSeparator)
 }
 
-// PinTable implements connector.TablePinner.
+// PinTable implements database.TablePin.
 func (p *tablePin) PinTable(earlier string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

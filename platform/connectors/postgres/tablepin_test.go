@@ -20,7 +20,7 @@ func TestASinkDoesNotFollowItsNameToAnotherSchema(t *testing.T) {
 		name := s.Table(t, "n bigint, s text")
 		exec := func(sql string) { s.Exec(t, strings.ReplaceAll(sql, "$t", name)) }
 		exec("CREATE SCHEMA s_$t; CREATE ROLE u_$t LOGIN SUPERUSER PASSWORD 'secret'; ALTER ROLE u_$t SET search_path = s_$t, public")
-		open := func() connector.TablePinner {
+		open := func() connector.SinkHooks {
 			at := server(t)
 			at.User, at.Password = "u_"+name, "secret"
 			sink, err := NewSink(SinkConfig{Server: at, Table: Name(name), Marks: "public.weir_checkpoints", Schema: databasetest.Schema, Guarantee: connector.AtLeastOnce})
@@ -31,7 +31,7 @@ func TestASinkDoesNotFollowItsNameToAnotherSchema(t *testing.T) {
 			if _, err = sink.Open(t.Context(), connector.WriterID{Pipeline: "p"}); err != nil {
 				t.Fatal(err)
 			}
-			return sink
+			return connector.SinkHooksOf(sink)
 		}
 		id := open().TableID()
 		exec(change)

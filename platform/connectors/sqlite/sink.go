@@ -43,7 +43,14 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 	return &Sink{s, &cfg}, err
 }
 
-// Try implements connector.ConnectionTester. It creates neither the file nor the table.
+// Hooks implements connector.HookProvider.
+func (s *Sink) Hooks() connector.SinkHooks {
+	hooks := s.Sink.Hooks()
+	hooks.Try = s.Try
+	return hooks
+}
+
+// Try implements connector.SinkHooks.Try. It creates neither the file nor the table.
 func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	path, err := s.cfg.File.resolve()
 	if err != nil {

@@ -39,6 +39,13 @@ type sharingScan struct {
 	cfg ScanConfig
 }
 
+// Hooks implements connector.HookProvider.
+func (s *sharingScan) Hooks() connector.SourceHooks {
+	hooks := s.Scan.Hooks()
+	hooks.Assigner = s
+	return hooks
+}
+
 // ShareSnapshot implements database.SnapshotSharer.
 func (s *sharingScan) ShareSnapshot(caller connector.Caller) {
 	type key struct{ path string }

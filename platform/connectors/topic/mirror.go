@@ -122,6 +122,11 @@ func (s *mirrorSink) use(ctx context.Context, to target, do func(*jetstream.Sink
 	return err
 }
 
+// Hooks implements connector.HookProvider.
+func (s *mirrorSink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{Secure: s.Secure, StaleTables: s.StaleTables, Rollbacks: s}
+}
+
 func (s *mirrorSink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
 	return mirrortarget.NewRecordWriter(ctx, &s.Tables, &mirrorWriter{sink: s, id: id, open: map[target]connector.Writer{}}), nil
 }

@@ -161,7 +161,7 @@ func (s spilledSection) Load(ctx context.Context) ([][]byte, error) {
 	return split[s.to].Chunks, err
 }
 
-// Secure implements connector.RecoveryPreparer. Only a topic with retention limits can lose the evidence of a publication.
+// Secure implements connector.SinkHooks.Secure. Only a topic with retention limits can lose the evidence of a publication.
 func (s *mirrorSink) Secure(ctx context.Context, restored []connector.Transaction) error {
 	byTopic := map[target][]connector.Transaction{}
 	for _, all := range restored {

@@ -20,7 +20,7 @@ type logReader struct {
 	inTransaction bool
 }
 
-// OpenLog implements connector.LogSource.
+// OpenLog implements connector.SourceHooks.OpenLog.
 func (s *source) OpenLog(ctx context.Context, tables []connector.LogTable) (connector.LogReader, error) {
 	r, request := &logReader{}, &weirv1.FollowViewRequest{Pipeline: connector.CallerOf(ctx).PipelineUID}
 	for _, t := range tables {

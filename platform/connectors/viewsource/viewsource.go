@@ -118,6 +118,11 @@ type position struct {
 	Columns string `json:"columns"`
 }
 
+// Hooks implements connector.HookProvider.
+func (s *source) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{OpenLog: s.OpenLog}
+}
+
 // Splits implements connector.Source.
 func (*source) Splits(context.Context) ([]connector.Split, error) {
 	return []connector.Split{{ID: splitID}}, nil

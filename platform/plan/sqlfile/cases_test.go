@@ -421,7 +421,7 @@ func (f *folderSink) Process(_ int, b *batch.Batch) error {
 }
 
 func (f *folderSink) EndOfInput(int) error {
-	f.writer.(connector.Finisher).Finish()
+	connector.WriterHooksOf(f.writer).Finish()
 	t, err := f.writer.Prepare(context.Background(), 1)
 	if err != nil {
 		return err

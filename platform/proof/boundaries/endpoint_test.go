@@ -94,8 +94,8 @@ func (e endpoint) apply(t *testing.T, s *schema.Schema, changes []sample.Change)
 }
 
 func (out *outcome) commit(ctx context.Context, sink connector.Sink, w connector.Writer) {
-	if f, ok := w.(connector.Finisher); ok {
-		f.Finish()
+	if finish := connector.WriterHooksOf(w).Finish; finish != nil {
+		finish()
 	}
 	txn, err := w.Prepare(ctx, 1)
 	if out.note(err); out.err == nil && out.note(sink.Publish(ctx, txn)) {
@@ -133,8 +133,8 @@ func (e endpoint) open(t *testing.T, s *schema.Schema) (*stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o, ok := source.(connector.OwnerSetter); ok {
-		o.Own(owner)
+	if own := connector.SourceHooksOf(source).Own; own != nil {
+		own(owner)
 	}
 	st.source = source
 	st.splits, err = source.Splits(t.Context())
@@ -195,8 +195,8 @@ func (st *stream) readUntil(t *testing.T, done func(out outcome, drained bool) b
 }
 
 func (st *stream) restart(t *testing.T, i int, at connector.Position) {
-	if s, ok := st.readers[i].(connector.PositionSnapshotter); ok {
-		at = must(s.Keep(at))
+	if keep := connector.ReaderHooksOf(st.readers[i]).Keep; keep != nil {
+		at = must(keep(at))
 	}
 	st.readers[i].Close()
 	st.readers[i] = must(st.source.Open(t.Context(), st.splits[i], at))

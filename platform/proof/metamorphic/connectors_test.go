@@ -229,6 +229,10 @@ type memoryWriter struct {
 	changes     []change
 }
 
+func (w *memoryWriter) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{End: w.End}
+}
+
 func (w *memoryWriter) Write(b *batch.Batch) error {
 	w.changes = append(w.changes, changesOf(b)...)
 	return nil

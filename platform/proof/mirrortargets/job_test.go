@@ -73,7 +73,7 @@ func (j *job) restart() {
 	j.open()
 }
 
-func (j *job) stale() map[string]string { return j.out.(connector.StaleTableReporter).StaleTables() }
+func (j *job) stale() map[string]string { return connector.SinkHooksOf(j.out).StaleTables() }
 
 // table returns a definition with columns of the form "ID NAME TYPE". Those that are not nullable form the key.
 func table(name string, columns ...string) *mirror.Table {
@@ -144,7 +144,7 @@ func (j *job) publish(t connector.Transaction) {
 		err = j.out.Publish(j.t.Context(), t)
 	}
 	check(err)
-	if detector, ok := j.out.(connector.RollbackDetector); ok {
+	if detector := connector.SinkHooksOf(j.out).Rollbacks; detector != nil {
 		j.marks = t.Marks
 		check(detector.CheckMarks(j.t.Context(), t.Marks))
 	}
@@ -161,8 +161,8 @@ func (j *job) commitWithKill(place string, n int) {
 	_ = j.out.Publish(ctx, t)
 	disarm()
 	j.restart()
-	if s, ok := j.out.(connector.RecoveryPreparer); ok {
-		check(s.Secure(j.t.Context(), []connector.Transaction{t}))
+	if secure := connector.SinkHooksOf(j.out).Secure; secure != nil {
+		check(secure(j.t.Context(), []connector.Transaction{t}))
 	}
 	j.publish(t)
 }

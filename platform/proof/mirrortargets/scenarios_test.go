@@ -127,7 +127,7 @@ func TestAResyncDoesNotKeepRowsWhoseDeletesHaveExpired(t *testing.T) {
 			lost := j.prepare()
 			j.restart()
 			var reason string
-			if detector, ok := j.out.(connector.RollbackDetector); ok {
+			if detector := connector.SinkHooksOf(j.out).Rollbacks; detector != nil {
 				err, _ := errors.AsType[*connector.OutputLost](detector.CheckMarks(t.Context(), lost.Marks))
 				reason = err.Irreparable
 			} else {

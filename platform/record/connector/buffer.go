@@ -9,9 +9,6 @@ type Buffer interface {
 	Buffered() int
 }
 
-// CheapCommitter is a Writer whose transactions cost so little that one can be published every few milliseconds.
-type CheapCommitter interface{ CommitsCheaply() }
-
 // ChunkLoader reads the chunks of a spilled transaction.
 type ChunkLoader interface {
 	Load(ctx context.Context) ([][]byte, error)

@@ -35,7 +35,7 @@ type SourceCapabilities struct {
 	Overlaps func(a, b Settings) bool
 	// DetectsLoss is set if reading from an earlier position has no side effects, and returns *DataLost if records are gone.
 	DetectsLoss bool
-	// Projects is set if the source is a Projector.
+	// Projects is set if the source has SourceHooks.Project.
 	Projects bool
 	// Consumes is set if the external system discards records after they have been checkpointed.
 	Consumes bool

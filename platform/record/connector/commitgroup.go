@@ -1,14 +1,5 @@
 package connector
 
-import "context"
-
-// GroupPublisher is a Sink that can commit the output of several sinks in one transaction of their destination.
-type GroupPublisher interface {
-	// PublishGroup makes the transactions of all members visible atomically, and skips those that are visible already.
-	// It is called on the first member's sink, always with the same sinks in the same order.
-	PublishGroup(ctx context.Context, members []GroupMember) error
-}
-
 // GroupMember is one sink's part of a shared transaction.
 type GroupMember struct {
 	Sink Sink

@@ -117,56 +117,11 @@ type Source interface {
 // See PollerKind.
 type Watched interface{ Watched() bool }
 
-// ConcurrentOpener is a Source whose splits can be opened concurrently.
-type ConcurrentOpener interface{ Beside() }
-
-// PositionReconciler is a Source that adjusts the restored positions of all splits together.
-type PositionReconciler interface {
-	// Settle is called before splits are opened after positions, by split, of one
-	// checkpoint. It gives them as they are or moved on, where nothing is between.
-	Settle(ctx context.Context, at map[string]Position) map[string]Position
-}
-
-// GroupJoiner is a Source whose tasks exchange information about their splits.
-type GroupJoiner interface {
-	// Join is called before splits are opened, with the same text by all tasks that read
-	// at the same time, and by no others.
-	Join(group string) error
-}
-
-// OwnerSetter is a Source that holds a named external resource, such as a replication slot.
-type OwnerSetter interface {
-	// Own is called before splits are listed, with a text that is this source's of this
-	// pipeline, and no other's, for ever.
-	Own(owner string)
-}
-
-// BoundSetter is a Source that can pause at the positions that another reader has reached.
-type BoundSetter interface {
-	// Hold is called before splits are opened, with a text of the connector's own.
-	Hold(text string) error
-}
-
-// Owner is the text for Own.
-func Owner(pipelineUID, operator string) string { return pipelineUID + "/" + operator }
-
 // Discoverer is a Source that can get more splits while it is being read.
 type Discoverer interface {
 	// Discover waits until there are more than were listed, and lists all of them, the new
 	// ones last. A new one is opened without a position. io.EOF: there will be no more.
 	Discover(ctx context.Context) ([]Split, error)
-}
-
-// SplitAssigner is a Source whose tasks can list different splits at the same time, so that the index of a split cannot
-// select its task.
-type SplitAssigner interface {
-	// Restore is called before Splits, with the sorted IDs of all splits in the checkpoint. A split that Splits then
-	// omits loses its position, unless it is excluded.
-	Restore(splits []string)
-	// Excludes reports whether the configuration no longer selects a split. Its position stays in the checkpoints.
-	Excludes(split string) bool
-	// Assign returns the task that reads a split.
-	Assign(split Split, parallelism int) int
 }
 
 // CommitListener is a Source that reports committed positions to the external system.
@@ -190,17 +145,6 @@ type Reader interface {
 // AtEnd tells whether an error of Next or Discover says that there is no more. One that only wraps
 // io.EOF is a connection that has ended, and not the input.
 func AtEnd(err error) bool { return err == io.EOF } //nolint:errorlint // see above
-
-// LagReporter is a Reader that can report its lag while Next is not being called.
-type LagReporter interface {
-	Waiting(ctx context.Context) (uint64, error)
-}
-
-// PositionSnapshotter is a Reader whose full position is too large to encode for each Fetch.
-type PositionSnapshotter interface {
-	// Keep gives what a checkpoint holds of a position that the reader gave. It is called beside Next.
-	Keep(p Position) (Position, error)
-}
 
 // DataLost says that a split no longer holds what should follow a position:
 // the stream was purged, recreated or cut. It is never passed over silently.
@@ -240,16 +184,16 @@ type Transaction struct {
 	Checkpoint uint64
 	Meta       []byte   // the connector's own, small
 	Chunks     [][]byte // in order
-	// Spilled replaces Chunks while they are in the object store. Only RecoveryPreparer receives such a transaction.
+	// Spilled replaces Chunks while they are in the object store. Only SinkHooks.Secure and PublishGroup receive such a transaction.
 	Spilled ChunkLoader
 	// Doubt is the user's decision for this attempt; it is no part of what is stored.
 	Doubt Doubt
-	// Marks are what the transaction leaves in the destination. The writers of a RollbackDetector set them in Prepare.
+	// Marks are what the transaction leaves in the destination. The writers of a sink with a RollbackDetector set them in Prepare.
 	Marks []Mark
 	// Previous are the writer's marks that the destination must contain already, ordered by part. The caller of Publish
 	// sets them, and they must not be modified.
 	Previous []Mark
-	// Republished is set if the transaction was published before the destination was rolled back; see Republisher.
+	// Republished is set if the transaction was published before the destination was rolled back; see SinkHooks.Republishes.
 	Republished bool
 }
 
@@ -271,38 +215,6 @@ type Sink interface {
 	Close() error
 }
 
-// RecoveryPreparer is a Sink that depends on the external system to tell which part of a transaction
-// is already visible, and whose system does not retain that information indefinitely.
-type RecoveryPreparer interface {
-	// Secure notes it. It is called with the committed transactions of a restored
-	// checkpoint, in their order, before any of them is published by any task.
-	Secure(ctx context.Context, ts []Transaction) error
-}
-
-// ConnectionTester is a Sink that can test its connection without writing. Other sinks are tested by
-// opening a writer.
-type ConnectionTester interface {
-	// Try says in a few words what it saw.
-	Try(ctx context.Context) (saw string, err error)
-}
-
-// ByteCounter is a Writer that sends without a transaction and counts the bytes.
-type ByteCounter interface{ Sent() uint64 }
-
-// Pusher is a Writer that can send what was written without waiting until it is
-// stored, so that a frame need not fill up. It may return *Refused, as Flush may.
-type Pusher interface {
-	Push(ctx context.Context) error
-}
-
-// Marker is a Writer that can say when what was written so far is stored, while
-// more is written.
-type Marker interface {
-	// Mark sends what was written. The function, which another goroutine may call,
-	// waits until it is stored.
-	Mark(ctx context.Context) (stored func(context.Context) error, err error)
-}
-
 // Writer encodes rows. One goroutine uses it at a time.
 type Writer interface {
 	// Write encodes at once and keeps nothing of the batch; the caller releases it.
@@ -322,39 +234,4 @@ type Writer interface {
 	// Recycle takes a published transaction's memory back.
 	Recycle(t Transaction)
 	Close() error
-}
-
-// TableIdentifier is a Writer that maintains a table, which can be replaced by another one with the same name.
-type TableIdentifier interface {
-	// TableID returns an ID that survives a rename but not a replacement, or an empty string if a replacement is harmless.
-	TableID() string
-	// CheckReplacement describes the effect of having written earlier rows under another ID, if there is one. An error fails the job.
-	CheckReplacement(earlier string) (warning string, err error)
-}
-
-// TablePinner is a Sink whose table name can later refer to an unrelated table, as through a search path.
-type TablePinner interface {
-	// TableID identifies the table that has received the sink's rows. It is empty if that is not known yet.
-	TableID() string
-	// PinTable is called with the TableID of a checkpoint before anything is published. If the name refers to another table,
-	// PinTable or the next publication fails.
-	PinTable(earlier string) error
-}
-
-// Finisher is a Writer that keeps output back until it is worth a file. Finish
-// says that no more rows will come, so the next Prepare gives everything.
-type Finisher interface {
-	Finish()
-}
-
-// CommitRequester is a Writer that buffers output for a time. Ripe reports whether the next Prepare
-// would return some of it without further writes, in which case a checkpoint is requested.
-type CommitRequester interface {
-	Ripe() bool
-}
-
-// EndOfInputListener is a Writer that appends a trailer after the last row of bounded input. It is
-// not called when the pipeline merely stops.
-type EndOfInputListener interface {
-	End()
 }

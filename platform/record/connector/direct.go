@@ -36,16 +36,5 @@ func (DirectWriter) Recycle(Transaction) {}
 // Close does nothing.
 func (DirectWriter) Close() error { return nil }
 
-// GuaranteeReporter is a Writer whose guarantee can be weaker than the planned one, because the planner cannot see what
-// the destination allows.
-type GuaranteeReporter interface{ Guarantee() Guarantee }
-
-// WaitForCheckpoint is the boolean option of a sink whose writer is a DeferredWriter.
+// WaitForCheckpoint is the boolean option of a sink whose writer has WriterHooks.BeginDeferred.
 const WaitForCheckpoint = "wait_for_checkpoint"
-
-// DeferredWriter is an at-least-once Writer that lets its destination detect the repetition of committed output.
-type DeferredWriter interface {
-	// BeginDeferred precedes the rows of a committed transaction, which end with Flush. A repetition has the same
-	// arguments and batches.
-	BeginDeferred(writer WriterID, transaction uint64)
-}

@@ -2,7 +2,6 @@ package connector
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -12,17 +11,10 @@ import (
 // Projection decodes some columns of a record. It returns nil if one of them is invalid. The caller owns the batch.
 type Projection func(*Raw) *batch.Batch
 
-// Projector is a Source that can decode a rejected record again with fewer columns.
+// Projector decodes a rejected record again with fewer columns.
 type Projector interface {
 	// Project returns a projection for use by one goroutine, or nil if the format cannot omit the other columns.
 	Project(columns *schema.Schema) Projection
-}
-
-// Recoverer is a Projector that can decode the record in a dead letter, which has neither headers nor a File.
-type Recoverer interface {
-	Projector
-	// Recover prepares such a record for a Projection, or returns the reason why it cannot be decoded.
-	Recover(ctx context.Context, r *Raw) error
 }
 
 // Offset addresses a record in its split.
@@ -70,10 +62,4 @@ func EnvelopeOf(headers map[string][]byte) *Envelope {
 type Copy struct {
 	*Envelope
 	Record Raw
-}
-
-// CopyReader is a Reader whose fetches can have Copies.
-type CopyReader interface {
-	// Superseded reports whether a change of the copy's key was stored after Envelope.Checked and before the copy.
-	Superseded(ctx context.Context, c *Copy) (bool, error)
 }

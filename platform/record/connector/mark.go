@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"time"
-
-	"github.com/weirstream/weir/platform/record/batch"
 )
 
 // Mark describes the evidence that a published transaction leaves in its destination, such as a row that contains the
@@ -30,9 +28,9 @@ func (t *Transaction) NewMark() Mark {
 	return Mark{Writer: t.Writer, Checkpoint: t.Checkpoint, Time: time.Now()}
 }
 
-// RollbackDetector is a Sink that can tell whether its destination has lost published output, for example in a failover.
+// RollbackDetector tells whether the destination of a sink has lost published output, for example in a failover.
 //
-// Its writers set Transaction.Marks. Its Publish returns *OutputLost if the destination is behind Transaction.Previous,
+// The sink's writers set Transaction.Marks. Its Publish returns *OutputLost if the destination is behind Transaction.Previous,
 // before it overwrites the evidence. A destination that is ahead of a mark, or whose retention may have removed the
 // mark, has lost nothing.
 //
@@ -43,16 +41,6 @@ type RollbackDetector interface {
 	CheckMarks(ctx context.Context, marks []Mark) error
 	// ReadMarks returns the marks that the destination contains for a writer.
 	ReadMarks(ctx context.Context, w WriterID) ([]Mark, error)
-}
-
-// Republisher is a RollbackDetector whose destination loses a mark only together with the output that it describes, and whose
-// transactions contain all of their output. Publishing them again therefore repairs a rollback exactly.
-type Republisher interface{ Republishes() }
-
-// RowOmitter is a Republisher whose destination can reject single rows of a committed transaction.
-type RowOmitter interface {
-	// OmitRows returns the chunks of a transaction without some of its rows.
-	OmitRows(chunks [][]byte, omit func(b *batch.Batch, row int) bool) ([][]byte, error)
 }
 
 // OutputLost reports that a destination no longer contains output that was published to it. It wraps ErrPermanent.

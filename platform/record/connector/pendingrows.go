@@ -8,8 +8,8 @@ import (
 // ConflictTimeout is the option that limits how long a row is pending.
 const ConflictTimeout = "conflict_timeout"
 
-// PendingRetrier is a GroupPublisher that can store the rows which conflict with other rows, such as a child without its
-// parent, instead of rejecting them. It stores these pending rows atomically with their transaction. See ADR 175.
+// PendingRetrier stores the rows of a sink that conflict with other rows, such as a child without its parent, instead
+// of rejecting them. It stores these pending rows atomically with their transaction. See ADR 175.
 type PendingRetrier interface {
 	// OwnPending enables pending rows, and reports whether the destination supports them. It is called after Open, with the
 	// name of the pipeline. If first is set, it discards the rows of an earlier pipeline with that name.
@@ -19,12 +19,6 @@ type PendingRetrier interface {
 	RetryPending(ctx context.Context, members []GroupMember, pass *RetryPass) error
 	// FillEmpty makes a transaction without rows publishable.
 	FillEmpty(t *Transaction) error
-}
-
-// PendingCounter is a PendingRetrier that can count pending rows without a writer.
-type PendingCounter interface {
-	// CountPending returns the number of rows that the pipeline with a name has yet to write to the sink's table.
-	CountPending(ctx context.Context, pipeline string) (int, error)
 }
 
 // RetryPass is one attempt to write all pending rows of a commit group.

@@ -11,13 +11,6 @@ type ResyncRequest struct {
 	ID int64
 }
 
-// Resyncer is a Source that accepts resync requests. Its position records the requests that it has started, so it can
-// receive a request any number of times. A new request also overrides on_data_lost until the source has caught up.
-type Resyncer interface {
-	// RequestResync is called before splits are opened.
-	RequestResync([]ResyncRequest)
-}
-
 // TablePhase is the state of a captured table.
 type TablePhase string
 
@@ -44,10 +37,4 @@ type TableStatus struct {
 	AsOf int64
 	// Requested is the ID of the last ResyncRequest that has started. It is complete once the phase is TableStreaming.
 	Requested int64
-}
-
-// StaleTableReporter is the Sink of a mirror.
-type StaleTableReporter interface {
-	// StaleTables returns the reason for each table that the sink has stopped writing. It is safe for concurrent use.
-	StaleTables() map[string]string
 }

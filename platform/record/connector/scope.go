@@ -1,9 +1,6 @@
 package connector
 
-import (
-	"context"
-	"sync"
-)
+import "sync"
 
 // Scope holds the resources that connected sources share within one process and one attempt of their job. The first task of
 // every stage runs in the same process, so a scope includes all of those sources that have one split.
@@ -11,12 +8,6 @@ type Scope struct {
 	// Partial is set if some of the connected tasks run in other processes.
 	Partial   bool
 	resources sync.Map
-}
-
-// EndedSplitChecker is a Source whose splits must be from the same snapshot as those of other sources in its Scope.
-type EndedSplitChecker interface {
-	// CheckEnded is called instead of Open for a restored split that has ended.
-	CheckEnded(ctx context.Context, split Split, end Position) error
 }
 
 // Resource is a value in a Scope.

@@ -4,14 +4,6 @@ import (
 	"context"
 )
 
-// LogSource is a Source with one split that reads a table from the transaction log of a database. Several such sources
-// of one database can be read through one connection.
-type LogSource interface {
-	// OpenLog starts reading the given tables, the first of which is the receiver's. All of them are sources of the
-	// same connector with the same connection options and the same owner.
-	OpenLog(ctx context.Context, tables []LogTable) (LogReader, error)
-}
-
 // LogTable is a table of a shared log.
 type LogTable struct {
 	Source Source
@@ -38,7 +30,7 @@ type LogFetch struct {
 
 // TableFetch is the part of a LogFetch that belongs to one table.
 type TableFetch struct {
-	Table int // the index in the argument of OpenLog
+	Table int // the index in the argument of SourceHooks.OpenLog
 	Fetch
 }
 

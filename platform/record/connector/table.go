@@ -93,10 +93,10 @@ type SourceKind struct {
 	// that.
 	Describe func(context.Context, Env, Values) (Description, error)
 	// LogKey returns a string that is equal for sources that can be read through one connection, and empty for a source
-	// that requires its own. It is nil unless the sources implement LogSource.
+	// that requires its own. It is nil unless the sources have SourceHooks.OpenLog.
 	LogKey func(Values) string
 	// Forget releases the external resources of such a source after its pipeline is deleted. It is nil if the source holds none. See
-	// OwnerSetter for the owner.
+	// SourceHooks.Own for the owner.
 	Forget func(ctx context.Context, env Env, v Values, owner string) error
 	// RetainedWAL returns the bytes of WAL that the database keeps for such a source. It is nil if there are never any.
 	RetainedWAL func(ctx context.Context, env Env, v Values, owner string) (int64, error)
@@ -170,7 +170,7 @@ type SinkTraits struct {
 	Single     bool // one task only, such as one file
 	// SingleCommitter is set if exactly-once delivery requires one task.
 	SingleCommitter bool
-	// CommitKey is equal for sinks of one connector that can share a transaction; see GroupPublisher. It can contain
+	// CommitKey is equal for sinks of one connector that can share a transaction; see SinkHooks.PublishGroup. It can contain
 	// credentials. If it is empty, the sink commits alone.
 	CommitKey string
 	// WaitsForCheckpoint is the option WaitForCheckpoint.
@@ -184,7 +184,7 @@ type SinkPlan struct {
 	// Key identifies rows. With Upsert, no batch has two rows with the same key, and all rows of a key reach one writer in order. With
 	// Retract, related rows have the same key, if there is one.
 	Key []string
-	// Grouped is set if the sink's transactions are published through a GroupPublisher.
+	// Grouped is set if the sink's transactions are published through SinkHooks.PublishGroup.
 	Grouped bool
 }
 

@@ -11,10 +11,3 @@ const PaddedColumns = "padded_columns"
 
 // Collations is the option in which SQL lists the compared columns of a CDC table.
 const Collations = "collations"
-
-// OutputValidator is a Sink that can detect that its output no longer suits the destination.
-type OutputValidator interface {
-	// ValidateOutput returns the error that fails the task. Publish must not return it, because a backfill replaces only a
-	// pipeline whose committed output is published. It is safe for concurrent use, and does not block.
-	ValidateOutput() error
-}

@@ -180,8 +180,8 @@ func (t *trial) reach(ctx context.Context) error {
 	}
 	defer s.Close()
 	t.said.Result = "writable"
-	if s, ok := s.(connector.ConnectionTester); ok {
-		t.said.Result, err = s.Try(ctx)
+	if try := connector.SinkHooksOf(s).Try; try != nil {
+		t.said.Result, err = try(ctx)
 		return err
 	}
 	w, err := s.Open(ctx, connector.WriterID{Pipeline: "trial", Sink: t.operator.ID})

@@ -93,8 +93,8 @@ func (s *Service) CountPending(ctx context.Context, p *catalog.Pipeline, sink *j
 			return err
 		}
 		defer opened.Close()
-		if counter, ok := opened.(connector.PendingCounter); ok {
-			count, err = counter.CountPending(ctx, catalog.Key(p.Namespace, p.Name))
+		if countPending := connector.SinkHooksOf(opened).CountPending; countPending != nil {
+			count, err = countPending(ctx, catalog.Key(p.Namespace, p.Name))
 		}
 		return err
 	})

@@ -36,9 +36,9 @@ func (t *trial) read(ctx context.Context) error {
 		return err
 	}
 	defer src.Close()
-	if s, ok := src.(connector.OwnerSetter); ok {
+	if own := connector.SourceHooksOf(src).Own; own != nil {
 		owner := connector.Owner("trial", rand.Text())
-		s.Own(owner)
+		own(owner)
 		defer t.forget(context.WithoutCancel(ctx), owner)
 	}
 	splits, err := src.Splits(ctx)

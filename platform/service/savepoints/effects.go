@@ -131,8 +131,8 @@ func (s *Service) probe(ctx context.Context, p *catalog.Pipeline, m *snapshot.Ma
 	if _, err := src.Splits(ctx); err != nil {
 		return err
 	}
-	if r, ok := src.(connector.PositionReconciler); ok {
-		maps.Copy(positions, r.Settle(ctx, maps.Clone(positions)))
+	if settle := connector.SourceHooksOf(src).Settle; settle != nil {
+		maps.Copy(positions, settle(ctx, maps.Clone(positions)))
 	}
 	for _, split := range slices.Sorted(maps.Keys(positions)) {
 		if err := probeSplit(ctx, src, split, positions[split]); err != nil {

@@ -180,7 +180,7 @@ func (t Topic) lost(partition int, from, to uint64, why string) *connector.DataL
 	return &connector.DataLost{Split: t.Name + "/" + strconv.Itoa(partition), From: from, To: to, Reason: why}
 }
 
-// Settle implements connector.PositionReconciler. The first reader that is opened reports any
+// Settle implements connector.SourceHooks.Settle. The first reader that is opened reports any
 // missing records.
 func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) map[string]connector.Position {
 	if s.shards != nil {

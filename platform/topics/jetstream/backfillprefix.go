@@ -79,6 +79,11 @@ type begun struct {
 	own              bool
 }
 
+// Hooks implements connector.HookProvider. The hooks are not copied, because Next replaces the embedded reader.
+func (r *begun) Hooks() connector.ReaderHooks {
+	return connector.ReaderHooks{Waiting: r.Waiting, Superseded: r.Superseded}
+}
+
 // Next switches to the topic's own stream at the end of the backfilled prefix.
 func (r *begun) Next(ctx context.Context) (connector.Fetch, error) {
 	fetch, err := r.Reader.Next(ctx)
@@ -101,11 +106,7 @@ func (r *begun) Next(ctx context.Context) (connector.Fetch, error) {
 	return connector.Fetch{After: next.Position()}, before.Close()
 }
 
-// Waiting implements connector.LagReporter.
+// Waiting implements connector.ReaderHooks.Waiting.
 func (r *begun) Waiting(ctx context.Context) (uint64, error) {
-	w, ok := r.Reader.(connector.LagReporter)
-	if !ok {
-		return 0, nil
-	}
-	return w.Waiting(ctx)
+	return r.Reader.(*reader).Waiting(ctx)
 }

@@ -75,7 +75,7 @@ type keyChanges struct {
 	bytes          int
 }
 
-// Superseded implements connector.CopyReader.
+// Superseded implements connector.ReaderHooks.Superseded.
 func (r *reader) Superseded(ctx context.Context, c *connector.Copy) (bool, error) {
 	if r.cfg.NewKeys == nil || c.Checked == 0 {
 		return false, nil
@@ -112,7 +112,7 @@ func (k *keyChanges) add(r *connector.Raw, required []string) {
 	}
 }
 
-// Superseded implements connector.CopyReader.
+// Superseded implements connector.ReaderHooks.Superseded.
 func (r *begun) Superseded(ctx context.Context, c *connector.Copy) (bool, error) {
 	return r.Reader.(*reader).Superseded(ctx, c)
 }

@@ -24,7 +24,7 @@ type taken struct {
 	Past      []byte `json:"past,omitempty"` // older versions omit it
 }
 
-// Join implements connector.GroupJoiner. With the counts of the other tasks, lost records are
+// Join implements connector.SourceHooks.Join. With the counts of the other tasks, lost records are
 // detected even if each task reads only some partitions.
 func (s *Source) Join(group string) error {
 	for i, shard := range s.shards {

@@ -73,7 +73,7 @@ func parseHold(text string) (map[int]place, error) {
 	return out, nil
 }
 
-// Hold implements connector.BoundSetter.
+// Hold implements connector.SourceHooks.Hold.
 func (s *Source) Hold(text string) (err error) {
 	s.hold, err = parseHold(text)
 	for _, shard := range s.shards {

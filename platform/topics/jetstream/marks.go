@@ -69,9 +69,6 @@ func (s *Sink) ReadMarks(ctx context.Context, w connector.WriterID) (marks []con
 	return marks, nil
 }
 
-// Republishes implements connector.Republisher.
-func (*Sink) Republishes() {}
-
 // CheckMarks implements connector.RollbackDetector.
 func (s *Sink) CheckMarks(ctx context.Context, marks []connector.Mark) error {
 	errs := make([]error, len(s.pubs))

@@ -144,6 +144,11 @@ func (r *reader) begin(ctx context.Context, after connector.Position) (from star
 	return from, s.last, nil
 }
 
+// Hooks implements connector.HookProvider.
+func (r *reader) Hooks() connector.ReaderHooks {
+	return connector.ReaderHooks{Waiting: r.Waiting, Superseded: r.Superseded}
+}
+
 // Next gives a frame's rows, or the records that wait, as one batch.
 func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.decode.more() {

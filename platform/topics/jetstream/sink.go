@@ -108,6 +108,11 @@ func NewSink(nc *nats.Conn, cfg SinkConfig) (*Sink, error) {
 	return s, nil
 }
 
+// Hooks implements connector.HookProvider.
+func (s *Sink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{Secure: s.Secure, Rollbacks: s, Republishes: true}
+}
+
 // Open starts a writer once the topic's stream proves fit. Where there may be none yet, that
 // waits for the first rows: few pipelines have any for such a topic.
 func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
@@ -122,7 +127,7 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 	return w, nil
 }
 
-// Secure implements connector.RecoveryPreparer. One transaction of each writer may be published in part.
+// Secure implements connector.SinkHooks.Secure. One transaction of each writer may be published in part.
 func (s *Sink) Secure(ctx context.Context, ts []connector.Transaction) error {
 	byWriter := map[connector.WriterID][]connector.Transaction{}
 	for _, t := range ts {

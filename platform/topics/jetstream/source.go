@@ -167,10 +167,15 @@ func NewSource(nc *nats.Conn, cfg SourceConfig) (*Source, error) {
 	return s, nil
 }
 
+// Hooks implements connector.HookProvider. Opening a split mostly waits for the server.
+func (s *Source) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Hold: s.Hold, Join: s.Join, Settle: s.Settle, Project: s.Project, ConcurrentOpen: true}
+}
+
 // Schema is the schema of the rows that come.
 func (s *Source) Schema() *schema.Schema { return s.cfg.Schema }
 
-// Project implements connector.Projector.
+// Project implements connector.SourceHooks.Project.
 func (s *Source) Project(columns *schema.Schema) connector.Projection {
 	if s.cfg.Projector == nil {
 		return nil
@@ -186,9 +191,6 @@ func (s *Source) Splits(context.Context) ([]connector.Split, error) {
 	}
 	return splits, nil
 }
-
-// Beside implements connector.ConcurrentOpener: most of the time is spent waiting for the server.
-func (s *Source) Beside() {}
 
 // Open starts to read a partition.
 func (s *Source) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {

@@ -60,6 +60,11 @@ func (w *writer) open(ctx context.Context) error {
 	return nil
 }
 
+// Hooks implements connector.HookProvider.
+func (w *writer) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{Push: w.Push, Mark: w.Mark, Sent: w.Sent, CommitsCheaply: true}
+}
+
 // Write encodes the rows of b.
 func (w *writer) Write(b *batch.Batch) error {
 	if w.closed {
@@ -176,9 +181,6 @@ const chunkOverhead = 32
 
 // Buffered implements connector.Buffer.
 func (w *writer) Buffered() int { return w.bytes }
-
-// CommitsCheaply implements connector.CheapCommitter.
-func (w *writer) CommitsCheaply() {}
 
 // Prepare closes all frames and notes where the stream ends: nothing of the
 // transaction stands before that.

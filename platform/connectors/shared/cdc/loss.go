@@ -9,10 +9,10 @@ import (
 // ResyncChoice is a value of the option on_data_lost.
 var ResyncChoice = connector.Choice{Name: string(connector.ResyncOnLoss), Doc: "read the table again and emit the difference, including deletes"}
 
-// Requests implements connector.Resyncer for the source of one table.
+// Requests implements connector.SourceHooks.RequestResync for the source of one table.
 type Requests struct{ Latest int64 }
 
-// RequestResync implements connector.Resyncer.
+// RequestResync implements connector.SourceHooks.RequestResync.
 func (r *Requests) RequestResync(requests []connector.ResyncRequest) {
 	for _, request := range requests {
 		r.Latest = max(r.Latest, request.ID)

@@ -18,6 +18,11 @@ type directWriter struct {
 	sent uint64
 }
 
+// Hooks implements connector.HookProvider.
+func (w *directWriter) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{Push: w.Push, Sent: w.Sent}
+}
+
 // Sent returns the total size of the rows that were written.
 func (w *directWriter) Sent() uint64 { return w.sent }
 

@@ -19,7 +19,7 @@ type Joiner interface {
 	ForeignKeys(ctx context.Context) ([]ForeignKey, error)
 }
 
-// PublishGroup implements connector.GroupPublisher. It writes on this sink's connection, and orders the rows so that they
+// PublishGroup implements connector.SinkHooks.PublishGroup. It writes on this sink's connection, and orders the rows so that they
 // satisfy the foreign keys between the tables. A sink outside a group can be passed as the only member.
 func (s *Sink) PublishGroup(ctx context.Context, members []connector.GroupMember) error {
 	return s.withParts(ctx, members, func(parts []*part) error {

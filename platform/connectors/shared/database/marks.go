@@ -133,9 +133,6 @@ func (s *Sink) withMarks(ctx context.Context, read func(MarkReader) error) error
 	return err
 }
 
-// Republishes implements connector.Republisher.
-func (*Sink) Republishes() {}
-
 // CheckMarks implements connector.RollbackDetector.
 func (s *Sink) CheckMarks(ctx context.Context, marks []connector.Mark) error {
 	return s.withMarks(ctx, func(MarkReader) error {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// CountPending implements connector.PendingCounter.
+// CountPending implements connector.SinkHooks.CountPending.
 func (s *Sink) CountPending(ctx context.Context, pipeline string) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -108,7 +108,7 @@ func (r *Resumption) changed() error {
 	return connector.Unrecoverable(&connector.DataLost{Split: r.table, Scan: true, Reason: "its rows have changed since the scan was interrupted, so the result would mix two snapshots"})
 }
 
-// CheckEnded implements connector.EndedSplitChecker for a source. The split is read only if another scan of its group resumes.
+// CheckEnded implements connector.SourceHooks.CheckEnded for a source. The split is read only if another scan of its group resumes.
 func (r *Resumption) CheckEnded(ctx context.Context, s connector.Source, split connector.Split, end connector.Position) error {
 	var p Progress
 	if err := json.Unmarshal(end, &p); err != nil {

@@ -51,6 +51,11 @@ type Scan struct {
 	Resumption *Resumption
 }
 
+// Hooks implements connector.HookProvider.
+func (s *Scan) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{CheckEnded: s.CheckEnded}
+}
+
 // Splits lists the splits. A row's key alone determines its split.
 func (s *Scan) Splits(context.Context) ([]connector.Split, error) {
 	out := make([]connector.Split, s.Count)
@@ -91,7 +96,7 @@ func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.
 	return r, nil
 }
 
-// CheckEnded implements connector.EndedSplitChecker.
+// CheckEnded implements connector.SourceHooks.CheckEnded.
 func (s *Scan) CheckEnded(ctx context.Context, split connector.Split, end connector.Position) error {
 	return s.Resumption.CheckEnded(ctx, s, split, end)
 }

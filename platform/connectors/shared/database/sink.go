@@ -54,6 +54,12 @@ func SplitDeletes(b *batch.Batch, rows, upserts, deletes []int32) (_, _ []int32)
 	return upserts, deletes
 }
 
+// TablePin provides the connector.SinkHooks with the same names.
+type TablePin interface {
+	TableID() string
+	PinTable(earlier string) error
+}
+
 // SinkConfig configures a Sink.
 type SinkConfig struct {
 	Table       string         // for messages
@@ -67,8 +73,8 @@ type SinkConfig struct {
 	ConflictTimeout time.Duration // see ConflictTimeoutField
 	RoundedColumns  []string      // see RoundedColumnsField
 	Log             *slog.Logger
-	Link            func() Link           // returns a new, unopened link
-	Pin             connector.TablePinner // nil if a name always refers to the same table
+	Link            func() Link // returns a new, unopened link
+	Pin             TablePin    // nil if a name always refers to the same table
 	// NewValidator can be nil. Its result rejects a row before the row becomes part of a checkpoint.
 	NewValidator func() func(b *batch.Batch, row int) error
 }
@@ -128,7 +134,22 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 
 func (s *Sink) target() target { return target{Link: s.cfg.Link(), rows: s.cfg.Schema} }
 
-// TableID implements connector.TablePinner.
+// Hooks implements connector.HookProvider.
+func (s *Sink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{
+		PublishGroup:   s.PublishGroup,
+		ValidateOutput: s.ValidateOutput,
+		TableID:        s.TableID,
+		PinTable:       s.PinTable,
+		Rollbacks:      s,
+		Republishes:    true,
+		OmitRows:       s.OmitRows,
+		Pending:        s,
+		CountPending:   s.CountPending,
+	}
+}
+
+// TableID implements connector.SinkHooks.TableID.
 func (s *Sink) TableID() string {
 	if s.cfg.Pin == nil {
 		return ""
@@ -136,7 +157,7 @@ func (s *Sink) TableID() string {
 	return s.cfg.Pin.TableID()
 }
 
-// PinTable implements connector.TablePinner.
+// PinTable implements connector.SinkHooks.PinTable.
 func (s *Sink) PinTable(earlier string) error {
 	if s.cfg.Pin == nil {
 		return nil

@@ -73,7 +73,7 @@ func morePrecise(now, was schema.Type) bool {
 	return now.Scale > was.Scale
 }
 
-// ValidateOutput implements connector.OutputValidator.
+// ValidateOutput implements connector.SinkHooks.ValidateOutput.
 func (s *Sink) ValidateOutput() error {
 	if err := s.widened.Load(); err != nil {
 		return *err

@@ -175,7 +175,7 @@ func (w *writer) Close() error {
 	return nil
 }
 
-// OmitRows implements connector.RowOmitter.
+// OmitRows implements connector.SinkHooks.OmitRows.
 func (*Sink) OmitRows(chunks [][]byte, omit func(*batch.Batch, int) bool) (kept [][]byte, _ error) {
 	var frames frame.StoredEncoder
 	for _, chunk := range chunks {

@@ -30,7 +30,15 @@ func (k Kind) Connector() connector.Connector {
 // projectingSource is a Source that can decode its rejected messages again.
 type projectingSource struct {
 	*Source
-	connector.Recoverer
+	layout *projection.Layout
+}
+
+// Hooks implements connector.HookProvider.
+func (s projectingSource) Hooks() connector.SourceHooks {
+	hooks := s.Source.Hooks()
+	hooks.Project = s.layout.Project
+	hooks.Recover = s.layout.Recover
+	return hooks
 }
 
 // ReadFields are the format options of a source of messages.

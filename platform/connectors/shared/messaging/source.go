@@ -97,7 +97,12 @@ type Source struct {
 // NewSource returns a source that connects when its split is opened.
 func NewSource(cfg SourceConfig) *Source { return &Source{cfg: cfg} }
 
-// Own implements connector.OwnerSetter.
+// Hooks implements connector.HookProvider.
+func (s *Source) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Own: s.Own}
+}
+
+// Own implements connector.SourceHooks.Own.
 func (s *Source) Own(owner string) { s.owner = owner }
 
 const split = "messages"

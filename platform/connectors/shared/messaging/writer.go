@@ -47,8 +47,10 @@ type message struct {
 	from, to int
 }
 
-// Guarantee implements connector.GuaranteeReporter.
-func (*writer) Guarantee() connector.Guarantee { return connector.AtLeastOnce }
+// Hooks implements connector.HookProvider.
+func (w *writer) Hooks() connector.WriterHooks {
+	return connector.WriterHooks{Guarantee: connector.AtLeastOnce, Push: w.Push, Sent: w.Sent}
+}
 
 // Sent returns the total size of all flushed messages.
 func (w *writer) Sent() uint64 { return w.sentBytes }

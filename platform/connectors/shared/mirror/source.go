@@ -63,7 +63,7 @@ type SourceOptions struct {
 	Schema, Types string
 	OnDataLost    connector.LostPolicy
 	Values        connector.Values // all options
-	Owner         string           // see connector.OwnerSetter
+	Owner         string           // see connector.SourceHooks.Own
 
 	include, exclude *regexp.Regexp
 }
@@ -136,6 +136,11 @@ type source struct {
 }
 
 const changesSplit = "changes"
+
+// Hooks implements connector.HookProvider.
+func (s *source) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Own: s.Own, RequestResync: s.RequestResync, OpenLog: s.OpenLog}
+}
 
 func (s *source) Own(owner string) { s.options.Owner = owner }
 

@@ -25,7 +25,7 @@ func asRejections(table string, b *batch.Batch) *batch.Batch {
 	return out.Finish("", 0)
 }
 
-// OmitRows implements connector.RowOmitter. An omitted row is still protected from a sweep.
+// OmitRows implements connector.SinkHooks.OmitRows. An omitted row is still protected from a sweep.
 func (*Sink) OmitRows(chunks [][]byte, omit func(*batch.Batch, int) bool) (kept [][]byte, _ error) {
 	var decoder mirror.Decoder
 	for i := range chunks {

@@ -58,6 +58,17 @@ func (s *Sink) qualified(table string) string {
 	return s.dialect.Quote(s.cfg.Schema) + "." + s.dialect.Quote(table)
 }
 
+// Hooks implements connector.HookProvider.
+func (s *Sink) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{
+		PublishGroup: s.PublishGroup,
+		StaleTables:  s.StaleTables,
+		Rollbacks:    s,
+		Republishes:  true,
+		OmitRows:     s.OmitRows,
+	}
+}
+
 // Open starts a writer. A restored job starts even if the database is unavailable.
 func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
 	s.mu.Lock()
@@ -106,7 +117,7 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 	})
 }
 
-// PublishGroup implements connector.GroupPublisher for spilled output. The sink is the only member.
+// PublishGroup implements connector.SinkHooks.PublishGroup for spilled output. The sink is the only member.
 func (s *Sink) PublishGroup(ctx context.Context, members []connector.GroupMember) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,16 +152,13 @@ func (s *Sink) publish(ctx context.Context, all []connector.Transaction, spilled
 	}
 }
 
-// StaleTables implements connector.StaleTableReporter.
+// StaleTables implements connector.SinkHooks.StaleTables.
 func (s *Sink) StaleTables() map[string]string {
 	if stale := s.stale.Load(); stale != nil {
 		return maps.Clone(*stale)
 	}
 	return nil
 }
-
-// Republishes implements connector.Republisher.
-func (*Sink) Republishes() {}
 
 // CheckMarks implements connector.RollbackDetector.
 func (s *Sink) CheckMarks(ctx context.Context, marks []connector.Mark) error {

@@ -87,7 +87,7 @@ func (t *Tables) Stop(table, id string, why error) {
 // IsStale reports whether a table has stopped.
 func (t *Tables) IsStale(table string) bool { return t.get(table).Stale != "" }
 
-// StaleTables implements connector.StaleTableReporter.
+// StaleTables implements connector.SinkHooks.StaleTables.
 func (t *Tables) StaleTables() map[string]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

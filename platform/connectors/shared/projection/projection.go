@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/record/recordmeta"
 )
 
-// Layout describes the records of a source. It implements connector.Recoverer.
+// Layout describes the records of a source. It provides the hooks Project and Recover.
 type Layout struct {
 	Rows     *schema.Schema      // all columns
 	Metadata []recordmeta.Column // the last columns of Rows
@@ -78,7 +78,7 @@ func (l *Layout) Project(columns *schema.Schema) connector.Projection {
 	}
 }
 
-// Recover implements connector.Recoverer.
+// Recover implements connector.SourceHooks.Recover.
 func (l *Layout) Recover(context.Context, *connector.Raw) error {
 	if slices.Contains(l.Metadata, recordmeta.Headers) || l.Format == "raw" && l.Rows.Index("headers") >= 0 {
 		return errors.New("the table reads the record's headers, which a dead letter does not contain")

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"math"
-
-	"github.com/weirstream/weir/platform/record/connector"
 )
 
 func (o *Operator) lingered() {
@@ -16,7 +14,7 @@ func (o *Operator) lingered() {
 		return
 	}
 	o.answer.Begin()
-	err := o.pusher.Push(o.background)
+	err := o.push(o.background)
 	o.answer.End()
 	if err := o.settle(nil, err); err != nil {
 		o.failed = err
@@ -66,8 +64,8 @@ func (o *Operator) sent() (stored func(context.Context) error, onDisk func(conte
 	}
 	defer o.keys.prepare(0, math.MaxUint64)
 	onDisk, o.stored = o.stored, o.deps.OnDisk()
-	if m, ok := o.writer.(connector.Marker); ok {
-		stored, err = m.Mark(o.background)
+	if mark := o.writerHooks.Mark; mark != nil {
+		stored, err = mark(o.background)
 		return stored, onDisk, err
 	}
 	return func(context.Context) error { return nil }, onDisk, o.flush()

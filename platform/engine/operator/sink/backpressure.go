@@ -41,16 +41,13 @@ func (o *Operator) declareInterval() {
 	if o.config.Guarantee != connector.ExactlyOnce {
 		return
 	}
-	if _, cheap := o.direct.(connector.CheapCommitter); cheap {
+	_, buffers := o.writer.(connector.Buffer)
+	switch {
+	case o.writerHooks.CommitsCheaply || connector.WriterHooksOf(o.direct).CommitsCheaply:
 		o.onDemand = true
-		return
-	}
-	switch o.writer.(type) {
-	case connector.CheapCommitter:
-		o.onDemand = true
-	case connector.CommitRequester:
+	case o.writerHooks.Ripe != nil:
 		o.ctx.Checkpoints.RequireInterval(fileInterval)
-	case connector.Buffer:
+	case buffers:
 		o.onDemand = true
 		o.ctx.Checkpoints.RequireInterval(transactionInterval)
 	}

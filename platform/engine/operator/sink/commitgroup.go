@@ -17,10 +17,10 @@ import (
 // goroutine of the first one's committer publishes for all. Each sink keeps its own transactions in the checkpoint and
 // its own position in the destination, so a later revision can group them differently. See ADR 95.
 type commitGroup struct {
-	members   []*Operator
-	publisher connector.GroupPublisher // nil for a sink without Config.CommitGroup
-	turn      sync.Mutex               // held while output is published, so that a repair is not overtaken
-	joined    bool                     // check has called PublishGroup
+	members      []*Operator
+	publishGroup func(context.Context, []connector.GroupMember) error // nil for a sink without Config.CommitGroup
+	turn         sync.Mutex                                           // held while output is published, so that a repair is not overtaken
+	joined       bool                                                 // check has called PublishGroup
 }
 
 // CommitGroupOf returns the commit group in a sink's configuration, or an empty string.
@@ -37,11 +37,10 @@ func (o *Operator) Link(all []operator.Operator) error {
 	if o.config.CommitGroup == "" || o.committer.done != nil {
 		return nil
 	}
-	publisher, ok := o.sink.(connector.GroupPublisher)
-	if !ok {
+	if o.sinkHooks.PublishGroup == nil {
 		return fmt.Errorf("%w: sinks that use connector %s cannot share a transaction", connector.ErrPermanent, o.config.Connector)
 	}
-	g, done := &commitGroup{publisher: publisher}, make(chan struct{})
+	g, done := &commitGroup{publishGroup: o.sinkHooks.PublishGroup}, make(chan struct{})
 	ctx, stop := context.WithCancel(o.background)
 	for _, other := range all {
 		if m, ok := other.(*Operator); ok && m.config.CommitGroup == o.config.CommitGroup {
@@ -122,7 +121,7 @@ func (g *commitGroup) publishParts(ctx context.Context, parts []connector.GroupM
 				earlier.add(parts[i].Transactions[k].Marks)
 			}
 		}
-		err := g.publisher.PublishGroup(ctx, parts)
+		err := g.publishGroup(ctx, parts)
 		if !slices.ContainsFunc(g.members, func(m *Operator) bool { return m.committer.marks.excuse(err) }) {
 			return err
 		}
@@ -140,7 +139,7 @@ func (g *commitGroup) emptyParts() []connector.GroupMember {
 
 // check compares the marks of all members with the destination.
 func (g *commitGroup) check(ctx context.Context) error {
-	if g.publisher != nil && !g.joined && slices.ContainsFunc(g.members, (*Operator).hasMarksToCheck) { // lets the members share a connection
+	if g.publishGroup != nil && !g.joined && slices.ContainsFunc(g.members, (*Operator).hasMarksToCheck) { // lets the members share a connection
 		ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 		defer cancel()
 		if err := g.publishParts(ctx, g.emptyParts()); err != nil {

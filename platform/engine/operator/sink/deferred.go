@@ -84,8 +84,8 @@ func (o *Operator) writeDeferred(ctx context.Context, t *connector.Transaction) 
 		}
 		o.direct = w
 	}
-	if w, ok := o.direct.(connector.DeferredWriter); ok {
-		w.BeginDeferred(t.Writer, t.Checkpoint)
+	if beginDeferred := connector.WriterHooksOf(o.direct).BeginDeferred; beginDeferred != nil {
+		beginDeferred(t.Writer, t.Checkpoint)
 	}
 	for _, chunk := range t.Chunks {
 		if err := o.writeChunk(ctx, chunk); err != nil {

@@ -82,7 +82,7 @@ func (o *Operator) checkLaterOutput(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	marks, err := o.sink.(connector.RollbackDetector).ReadMarks(ctx, o.writerID())
+	marks, err := o.sinkHooks.Rollbacks.ReadMarks(ctx, o.writerID())
 	if err != nil && l.exists && connector.ClassOf(err) == connector.Transient { // publishing reports or repairs the other errors
 		return err
 	}
@@ -103,7 +103,7 @@ func (g *commitGroup) checkLaterOutput(ctx context.Context, parts []connector.Gr
 			continue
 		}
 		if !joined {
-			if err := g.publisher.PublishGroup(ctx, g.emptyParts()); err != nil {
+			if err := g.publishGroup(ctx, g.emptyParts()); err != nil {
 				return err
 			}
 			joined = true

@@ -158,7 +158,7 @@ func (o *Operator) allOmissions(ctx context.Context, items []snapshot.Item) ([]o
 }
 
 // omitRejected removes the rejected rows from a writer's transactions, and the transactions whose rejected rows are unknown.
-func omitRejected(omitter connector.RowOmitter, transactions []connector.Transaction, omitted []omission) (_ []connector.Transaction, err error) {
+func (o *Operator) omitRejected(transactions []connector.Transaction, omitted []omission) (_ []connector.Transaction, err error) {
 	for _, m := range omitted {
 		covers := func(t connector.Transaction) bool {
 			return m.First <= t.Checkpoint && t.Checkpoint <= m.Last && slices.Contains(m.Tasks, t.Writer.Task)
@@ -174,7 +174,7 @@ func omitRejected(omitter connector.RowOmitter, transactions []connector.Transac
 			if !covers(t) {
 				continue
 			}
-			if transactions[i].Chunks, err = omitter.OmitRows(t.Chunks, func(b *batch.Batch, row int) bool {
+			if transactions[i].Chunks, err = o.sinkHooks.OmitRows(t.Chunks, func(b *batch.Batch, row int) bool {
 				id := idOfRow(b, row)
 				if remaining[id] == 0 {
 					return false

@@ -33,8 +33,8 @@ type pendingRows struct {
 }
 
 func (o *Operator) openPending() error {
-	retrier, ok := o.sink.(connector.PendingRetrier)
-	if !ok || o.ctx.Ephemeral || o.ctx.Task != 0 {
+	retrier := o.sinkHooks.Pending
+	if retrier == nil || o.ctx.Ephemeral || o.ctx.Task != 0 {
 		return nil
 	}
 	supported, err := retrier.OwnPending(o.background, o.ctx.Pipeline, o.ctx.RestoredFrom == 0)
@@ -55,7 +55,7 @@ func (o *Operator) notifyPending() {
 // markLast marks the first member's transaction after all inputs of the group have ended. The job finishes only after that
 // transaction is published, even if the task fails meanwhile.
 func (o *Operator) markLast(t *connector.Transaction) error {
-	if o.pending.retrier == nil || o.pending.markedLast || o.group.publisher == nil || o != o.group.members[0] ||
+	if o.pending.retrier == nil || o.pending.markedLast || o.group.publishGroup == nil || o != o.group.members[0] ||
 		slices.ContainsFunc(o.group.members, func(m *Operator) bool { return !m.pending.inputEnded }) {
 		return nil
 	}

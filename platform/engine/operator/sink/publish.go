@@ -12,8 +12,8 @@ import (
 func (o *Operator) secure(restored []connector.Transaction) error {
 	own, letters := splitLetters(restored)
 	own = slices.DeleteFunc(own, isDeferred)
-	if s, ok := o.sink.(connector.RecoveryPreparer); ok && len(own) > 0 {
-		if err := s.Secure(o.background, own); err != nil {
+	if secure := o.sinkHooks.Secure; secure != nil && len(own) > 0 {
+		if err := secure(o.background, own); err != nil {
 			return err
 		}
 	}
@@ -24,10 +24,13 @@ func (o *Operator) secure(restored []connector.Transaction) error {
 	if errors.Is(err, errNoLetters) {
 		return nil // publishing reports the error
 	}
-	if s, ok := s.(connector.RecoveryPreparer); ok && err == nil {
-		err = s.Secure(o.background, letters)
+	if err != nil {
+		return err
 	}
-	return err
+	if secure := connector.SinkHooksOf(s).Secure; secure != nil {
+		return secure(o.background, letters)
+	}
+	return nil
 }
 
 // free returns memory to the writer immediately. The next barrier may be far off, and an epoch's output would stay in

@@ -63,10 +63,10 @@ func (g *commitGroup) republish(ctx context.Context, after uint64, letters bool)
 }
 
 func (g *commitGroup) publishAgain(ctx context.Context, parts []connector.GroupMember, letters bool) error {
-	if g.publisher != nil && !letters {
+	if g.publishGroup != nil && !letters {
 		g.members[0].destination.Lock()
 		defer g.members[0].destination.Unlock()
-		return g.publisher.PublishGroup(ctx, parts)
+		return g.publishGroup(ctx, parts)
 	}
 	for i, m := range g.members {
 		for _, t := range parts[i].Transactions {
@@ -101,8 +101,8 @@ func (o *Operator) publishedAfter(ctx context.Context, after uint64, letters boo
 			continue
 		}
 		retained, err := readRetained(ctx, o.ctx.OutputStore, items, w, after+1, last)
-		if omitter, ok := o.sink.(connector.RowOmitter); ok && err == nil && !letters {
-			retained, err = omitRejected(omitter, retained, omitted)
+		if o.sinkHooks.OmitRows != nil && err == nil && !letters {
+			retained, err = o.omitRejected(retained, omitted)
 		}
 		if err != nil {
 			return nil, err
@@ -136,7 +136,7 @@ func (g *commitGroup) publishOrRepair(ctx context.Context) (progress bool, err e
 	g.turn.Lock()
 	defer g.turn.Unlock()
 	err = g.repairing(ctx, func() (err error) {
-		if g.publisher == nil {
+		if g.publishGroup == nil {
 			progress, err = g.members[0].committer.publishOldest(ctx)
 		} else {
 			progress, err = g.publish(ctx)
@@ -144,8 +144,8 @@ func (g *commitGroup) publishOrRepair(ctx context.Context) (progress bool, err e
 		return err
 	})
 	for _, m := range g.members {
-		if v, ok := m.sink.(connector.OutputValidator); ok && err == nil {
-			if invalid := v.ValidateOutput(); invalid != nil {
+		if validateOutput := m.sinkHooks.ValidateOutput; validateOutput != nil && err == nil {
+			if invalid := validateOutput(); invalid != nil {
 				m.ctx.Fail(operator.OrderlyFailure{Err: invalid}) // publishing continues
 			}
 		}

@@ -34,13 +34,12 @@ type retention struct {
 // openRetention returns nil if the sink retains nothing.
 func (o *Operator) openRetention() *retention {
 	_, buffers := o.writer.(connector.Buffer)
-	_, stagesFiles := o.writer.(connector.CommitRequester)
+	stagesFiles := o.writerHooks.Ripe != nil
 	if o.ctx.RetainedOutput == nil || o.guarantee != connector.ExactlyOnce || !buffers || stagesFiles ||
 		o.config.writesTopics() && o.deps.DurableTopics {
 		return nil
 	}
-	r := &retention{scope: scope{o.ctx.Revision, o.ctx.Parallelism}, task: o.ctx.Task}
-	_, r.republishes = o.sink.(connector.Republisher)
+	r := &retention{scope: scope{o.ctx.Revision, o.ctx.Parallelism}, task: o.ctx.Task, republishes: o.sinkHooks.Republishes}
 	if o.adopt || o.ctx.RestoredFrom == 0 || o.ctx.Doubt != connector.Undecided {
 		return r // the user has decided what the destination contains
 	}

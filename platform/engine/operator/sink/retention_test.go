@@ -40,12 +40,14 @@ func keyBatch(key string) *batch.Batch {
 	return b.Finish("", 0)
 }
 
+func (d *loggedTable) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{PublishGroup: d.PublishGroup, Rollbacks: d, Republishes: true, OmitRows: d.OmitRows}
+}
+
 func (*loggedTable) OmitRows(chunks [][]byte, omit func(*batch.Batch, int) bool) ([][]byte, error) {
 	rows := slices.DeleteFunc(strings.Fields(string(slices.Concat(chunks...))), func(row string) bool { return omit(keyBatch(row), 0) })
 	return [][]byte{[]byte(strings.Join(rows, " "))}, nil
 }
-
-func (*loggedTable) Republishes() {}
 
 func (*loggedTable) Open(_ context.Context, id connector.WriterID) (connector.Writer, error) {
 	return &keyWriter{id: id}, nil

@@ -76,8 +76,8 @@ func (o *Operator) checkDestination(ctx context.Context) error {
 }
 
 func (o *Operator) checkMarks(ctx context.Context, s connector.Sink, marks []connector.Mark) error {
-	d, ok := s.(connector.RollbackDetector)
-	if !ok || len(marks) == 0 {
+	d := connector.SinkHooksOf(s).Rollbacks
+	if d == nil || len(marks) == 0 {
 		return nil
 	}
 	if err := d.CheckMarks(ctx, marks); err != nil {
@@ -93,7 +93,7 @@ func (o *Operator) adoptMarks(ctx context.Context) error {
 		return nil
 	}
 	onDisk := o.deps.OnDisk()
-	marks, err := o.sink.(connector.RollbackDetector).ReadMarks(ctx, o.writerID())
+	marks, err := o.sinkHooks.Rollbacks.ReadMarks(ctx, o.writerID())
 	if err != nil {
 		return err
 	}

@@ -42,6 +42,10 @@ func (d *markedTable) snapshot() (restore func()) {
 	return func() { d.edit(func() { d.marks = maps.Clone(saved) }) }
 }
 
+func (d *markedTable) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{PublishGroup: d.PublishGroup, Rollbacks: d}
+}
+
 func (*markedTable) Close() error { return nil }
 
 func (*markedTable) Open(_ context.Context, id connector.WriterID) (connector.Writer, error) {

@@ -5,6 +5,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -84,6 +85,7 @@ type Operator struct {
 	stop       func()
 	marks      sync.WaitGroup // those who wait until an epoch is stored
 	sink       connector.Sink
+	sinkHooks  connector.SinkHooks
 	guarantee  connector.Guarantee // of the connector. With Config.Deferred, config.Guarantee is exactly-once instead
 	direct     connector.Writer    // writes deferred rows; the committer owns it
 	committer  *committer
@@ -101,13 +103,14 @@ type Operator struct {
 	adopt       bool        // see adoptMarks; only watchDestination uses it
 	destination *sync.Mutex // held while the sink publishes or checks marks; a commit group shares one
 
-	mu      sync.Mutex // the linger timer's goroutine writes too
-	writer  connector.Writer
-	pusher  connector.Pusher // nil: nothing lingers
-	timer   *time.Timer
-	waiting bool
-	failed  error
-	counted uint64 // bytes of the writer that stand in the meter
+	mu          sync.Mutex // the linger timer's goroutine writes too
+	writer      connector.Writer
+	writerHooks connector.WriterHooks
+	push        func(context.Context) error // nil unless written rows linger
+	timer       *time.Timer
+	waiting     bool
+	failed      error
+	counted     uint64 // bytes of the writer that stand in the meter
 	// stored waits until what an at-least-once sink has written since the last barrier is on the disk.
 	stored func(context.Context) (bool, error)
 
@@ -155,6 +158,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.sink, err = o.deps.Open(o.background, o.config.Connector, o.config.Options, ctx.Inputs[0], connector.SinkPlan{Mode: o.config.Mode, Guarantee: o.config.Guarantee, Key: o.config.Key, Grouped: o.config.CommitGroup != ""}); err != nil {
 		return fmt.Errorf("open sink: %w", err)
 	}
+	o.sinkHooks = connector.SinkHooksOf(o.sink)
 	o.reportStaleTables()
 	if o.config.Mode == connector.Upsert {
 		if o.newest, err = batch.NewLastPerKey(ctx.Inputs[0], o.config.Key); err != nil {
@@ -164,9 +168,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.writer, err = o.sink.Open(o.background, o.writerID()); err != nil {
 		return err
 	}
-	if w, ok := o.writer.(connector.GuaranteeReporter); ok {
-		o.config.Guarantee = w.Guarantee()
-	}
+	o.config.Guarantee = cmp.Or(connector.WriterHooksOf(o.writer).Guarantee, o.config.Guarantee)
 	restored, states, err := readItems(ctx.Restored, ctx.Task, ctx.Parallelism, ctx.OutputStore)
 	if err == nil {
 		restored, err = o.resolveBacklog(restored)
@@ -179,8 +181,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.guarantee == connector.AtLeastOnce && (o.config.Deferred && !ctx.Ephemeral || slices.ContainsFunc(restored, isDeferred)) {
 		o.direct, o.writer, o.config.Guarantee = o.writer, &deferredWriter{id: o.writerID()}, connector.ExactlyOnce
 	}
+	o.writerHooks = connector.WriterHooksOf(o.writer)
 	if o.config.Guarantee == connector.AtLeastOnce {
-		o.pusher, _ = o.writer.(connector.Pusher)
+		o.push = o.writerHooks.Push
 	}
 	o.letters = letters{deps: o.deps, ctx: ctx, guarantee: o.config.Guarantee, keys: &o.keys}
 	if err := o.trackRejectedKeys(restored); err != nil {
@@ -230,8 +233,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 }
 
 func (o *Operator) detectsRollbacks() bool {
-	_, ok := o.sink.(connector.RollbackDetector)
-	return ok && o.guarantee == connector.ExactlyOnce
+	return o.sinkHooks.Rollbacks != nil && o.guarantee == connector.ExactlyOnce
 }
 
 func (o *Operator) writerID() connector.WriterID {
@@ -261,7 +263,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		return err
 	}
 	o.count()
-	if o.pusher != nil && !o.waiting {
+	if o.push != nil && !o.waiting {
 		o.waiting = true
 		if o.timer == nil {
 			o.timer = time.AfterFunc(o.linger, o.lingered)
@@ -316,14 +318,14 @@ const ripeEvery = 1_000_000
 
 // Timers lets a checkpoint come when output waits for nothing else, though no more rows do.
 func (o *Operator) Timers(clockMicros int64) error {
-	w, ok := o.writer.(connector.CommitRequester)
-	if !ok && o.retention == nil || clockMicros-o.asked < ripeEvery {
+	ripe := o.writerHooks.Ripe
+	if ripe == nil && o.retention == nil || clockMicros-o.asked < ripeEvery {
 		return nil
 	}
 	o.asked = clockMicros
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if ok && w.Ripe() || o.retention.allExpired() {
+	if ripe != nil && ripe() || o.retention.allExpired() {
 		o.ctx.Meter.Ripe.Add(1)
 	}
 	return nil
@@ -334,8 +336,8 @@ func (o *Operator) Timers(clockMicros int64) error {
 func (o *Operator) EndOfInput(int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if e, ok := o.writer.(connector.EndOfInputListener); ok {
-		e.End()
+	if end := o.writerHooks.End; end != nil {
+		end()
 	}
 	o.pending.inputEnded = true
 	o.finish()
@@ -347,8 +349,8 @@ func (o *Operator) EndOfInput(int) error {
 
 // finish makes the next transaction contain all buffered rows. The lock is held.
 func (o *Operator) finish() {
-	if f, ok := o.writer.(connector.Finisher); ok {
-		f.Finish()
+	if finish := o.writerHooks.Finish; finish != nil {
+		finish()
 	}
 }
 

@@ -12,17 +12,17 @@ type staleTableWatcher interface {
 
 // reportStaleTables adds the tables that a mirror has stopped writing to the metrics.
 func (o *Operator) reportStaleTables() {
-	reporter, ok := o.sink.(connector.StaleTableReporter)
-	if !ok {
+	stale := o.sinkHooks.StaleTables
+	if stale == nil {
 		return
 	}
 	for _, upstream := range o.ctx.Upstream {
 		if w, ok := upstream.(staleTableWatcher); ok {
-			w.WatchStaleTables(func(table string) bool { return reporter.StaleTables()[table] != "" })
+			w.WatchStaleTables(func(table string) bool { return stale()[table] != "" })
 		}
 	}
 	o.ctx.Meter.ReportTables(func() (tables []operator.TableStatus) {
-		for name, reason := range reporter.StaleTables() {
+		for name, reason := range stale() {
 			tables = append(tables, operator.TableStatus{TableStatus: connector.TableStatus{Name: name, Phase: connector.TableStale, Detail: reason}})
 		}
 		return tables

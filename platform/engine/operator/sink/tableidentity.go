@@ -18,20 +18,20 @@ func (o *Operator) restoreTableID() error {
 			o.tableID = string(item.Data[0])
 		}
 	}
-	if s, ok := o.sink.(connector.TablePinner); ok {
-		return s.PinTable(o.tableID)
+	if pinTable := o.sinkHooks.PinTable; pinTable != nil {
+		return pinTable(o.tableID)
 	}
 	return o.checkTableID()
 }
 
 // checkTableID warns or fails if the sink no longer writes to its first table.
 func (o *Operator) checkTableID() (err error) {
-	if s, ok := o.sink.(connector.TablePinner); ok {
-		o.tableID = s.TableID()
+	if o.sinkHooks.TableID != nil {
+		o.tableID = o.sinkHooks.TableID()
 		return nil
 	}
-	w, ok := cmp.Or(o.direct, o.writer).(connector.TableIdentifier)
-	if !ok {
+	w := connector.WriterHooksOf(cmp.Or(o.direct, o.writer))
+	if w.TableID == nil {
 		return nil
 	}
 	current := w.TableID()

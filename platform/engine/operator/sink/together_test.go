@@ -14,6 +14,10 @@ type groupRecorder struct {
 	calls []int
 }
 
+func (g *groupRecorder) Hooks() connector.SinkHooks {
+	return connector.SinkHooks{PublishGroup: g.PublishGroup}
+}
+
 func (g *groupRecorder) PublishGroup(ctx context.Context, members []connector.GroupMember) error {
 	g.calls = append(g.calls, len(members[0].Transactions))
 	for _, t := range members[0].Transactions {

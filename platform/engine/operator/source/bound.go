@@ -108,8 +108,9 @@ func CheckHistory(ctx context.Context, s connector.Source, bounds map[string]Bou
 	for _, split := range all {
 		present[split.ID] = true
 	}
+	assigner := connector.SourceHooksOf(s).Assigner
 	for _, id := range slices.Sorted(maps.Keys(bounds)) {
-		if assigner, ok := s.(connector.SplitAssigner); ok && assigner.Excludes(id) {
+		if assigner != nil && assigner.Excludes(id) {
 			continue
 		}
 		if !present[id] {
@@ -172,11 +173,11 @@ func (o *Operator) idleAtBounds() bool {
 // hold passes the bounds on to the connector, before splits are opened.
 func (o *Operator) hold(ctx context.Context) error {
 	if o.config.Hold != "" {
-		s, ok := o.source.(connector.BoundSetter)
-		if !ok {
+		hold := o.hooks().Hold
+		if hold == nil {
 			return fmt.Errorf("source connector %s cannot pause at a specified position", o.config.Connector)
 		}
-		if err := s.Hold(o.config.Hold); err != nil {
+		if err := hold(o.config.Hold); err != nil {
 			return err
 		}
 	}
@@ -203,9 +204,8 @@ func (o *Operator) hold(ctx context.Context) error {
 	case connector.Holder:
 		maps.DeleteFunc(positions, func(id string, _ connector.Position) bool { return ended[id] })
 		return s.HoldAt(positions)
-	case connector.BoundSetter:
 	default:
-		if o.replay() == connector.ReplayLog || o.isCDC() {
+		if o.hooks().Hold == nil && (o.replay() == connector.ReplayLog || o.isCDC()) {
 			return connector.InvalidConfig(fmt.Errorf("connector %s declares that it can be replayed, but its source does not implement connector.Holder", o.config.Connector))
 		}
 	}

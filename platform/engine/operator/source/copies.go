@@ -21,19 +21,19 @@ type period struct {
 
 // copyFilter removes the replayed dead letters that a source must not process. See ADR 150.
 type copyFilter struct {
-	reader  connector.CopyReader
-	id      operator.Identity
-	opened  int64
-	periods []period
-	stream  string // the origin of the last record; a backfilled prefix has its own sequences
+	superseded func(context.Context, *connector.Copy) (bool, error)
+	id         operator.Identity
+	opened     int64
+	periods    []period
+	stream     string // the origin of the last record; a backfilled prefix has its own sequences
 }
 
 func (o *Operator) newCopyFilter(s *split, r connector.Reader) *copyFilter {
-	reader, ok := r.(connector.CopyReader)
-	if !ok {
+	superseded := connector.ReaderHooksOf(r).Superseded
+	if superseded == nil {
 		return nil
 	}
-	return &copyFilter{reader: reader, id: o.ctx.Identity, opened: time.Now().UnixMicro(), periods: s.Periods}
+	return &copyFilter{superseded: superseded, id: o.ctx.Identity, opened: time.Now().UnixMicro(), periods: s.Periods}
 }
 
 func (c *copyFilter) apply(ctx context.Context, f *fetched) error {
@@ -87,7 +87,7 @@ func (c *copyFilter) accepts(ctx context.Context, one *connector.Copy) (bool, er
 	if one.Pipeline != c.id.Pipeline && one.UID != c.id.PipelineUID || slices.Contains(one.Skip, c.id.Operator) || c.hasReadAgain(one.Envelope) {
 		return false, nil
 	}
-	superseded, err := c.reader.Superseded(ctx, one)
+	superseded, err := c.superseded(ctx, one)
 	return !superseded, err
 }
 

@@ -102,6 +102,10 @@ func (w waiting) Open(ctx context.Context, split connector.Split, after connecto
 
 type waitingReader struct{ connector.Reader }
 
+func (r waitingReader) Hooks() connector.ReaderHooks {
+	return connector.ReaderHooks{Waiting: r.Waiting}
+}
+
 func (waitingReader) Waiting(context.Context) (uint64, error) { return 1000, nil }
 
 func TestHeldRecordsCountAsLag(t *testing.T) {

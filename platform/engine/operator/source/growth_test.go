@@ -118,6 +118,12 @@ type assigning struct {
 	excluded string
 }
 
+func (a *assigning) Hooks() connector.SourceHooks {
+	hooks := a.growing.Hooks()
+	hooks.Assigner = a
+	return hooks
+}
+
 func (a *assigning) Excludes(split string) bool { return split == a.excluded }
 
 func (a *assigning) Restore(splits []string) { a.restored = splits }

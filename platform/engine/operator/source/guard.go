@@ -38,12 +38,12 @@ func (o *Operator) newRowGuard() (g *rowGuard, _ error) {
 	if u := o.config.Until; u != nil && u.Guard != nil {
 		g = &rowGuard{Guard: u.Guard}
 	}
-	if source, ok := o.source.(connector.Projector); ok && g != nil && g.Columns != "" {
+	if project := o.hooks().Project; project != nil && g != nil && g.Columns != "" {
 		columns, err := schema.Parse(g.Columns)
 		if err != nil {
 			return nil, fmt.Errorf("read the columns of the original source: %w", err)
 		}
-		g.names, g.original = columns.Names(), source.Project(columns)
+		g.names, g.original = columns.Names(), project(columns)
 	}
 	return g, nil
 }

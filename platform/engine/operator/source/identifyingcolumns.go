@@ -20,10 +20,10 @@ func (d *partialDecoder) openIdentifying() {
 		}
 	}
 	if all, err := schema.New(fields...); err == nil {
-		d.all = d.source.Project(all)
+		d.all = d.project(all)
 	}
 	if queried := projection.Columns(d.schema, names); queried != nil && len(d.identifying) > 0 {
-		d.queried = d.source.Project(queried)
+		d.queried = d.project(queried)
 	}
 }
 

@@ -81,15 +81,15 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if s, ok := o.source.(valuerange.Restricter); ok && len(o.config.Ranges) > 0 {
 		s.Restrict(o.config.Ranges)
 	}
-	if s, ok := o.source.(connector.OwnerSetter); ok {
-		s.Own(connector.Owner(ctx.PipelineUID, cmp.Or(o.config.SharedLog, ctx.Identity.Operator)))
+	if own := o.hooks().Own; own != nil {
+		own(connector.Owner(ctx.PipelineUID, cmp.Or(o.config.SharedLog, ctx.Identity.Operator)))
 	}
 	o.requestResync()
 	if err := o.hold(background); err != nil {
 		return err
 	}
-	if s, ok := o.source.(connector.GroupJoiner); ok && ctx.Parallelism > 1 {
-		if err := s.Join(fmt.Sprintf("%s/%s/%d", ctx.PipelineUID, ctx.Identity.Operator, ctx.Attempt)); err != nil {
+	if join := o.hooks().Join; join != nil && ctx.Parallelism > 1 {
+		if err := join(fmt.Sprintf("%s/%s/%d", ctx.PipelineUID, ctx.Identity.Operator, ctx.Attempt)); err != nil {
 			return err
 		}
 	}
@@ -109,10 +109,13 @@ func warningListener(ctx *operator.Context) func(string) {
 	}
 }
 
+// hooks returns the hooks of the source. They are not cached, because Restrict can replace the value that they call.
+func (o *Operator) hooks() connector.SourceHooks { return connector.SourceHooksOf(o.source) }
+
 // owns reports whether this task reads a split, which is the ith of its source.
 func (o *Operator) owns(i int, s connector.Split) bool {
-	if source, ok := o.source.(connector.SplitAssigner); ok {
-		return source.Assign(s, o.ctx.Parallelism) == o.ctx.Task
+	if assigner := o.hooks().Assigner; assigner != nil {
+		return assigner.Assign(s, o.ctx.Parallelism) == o.ctx.Task
 	}
 	return i%o.ctx.Parallelism == o.ctx.Task
 }
@@ -130,9 +133,9 @@ func (o *Operator) openSplits(ctx context.Context) error {
 		}
 		restored[item.Key] = p
 	}
-	if source, ok := o.source.(connector.SplitAssigner); ok {
-		o.setAsideExcluded(source, restored)
-		source.Restore(slices.Sorted(maps.Keys(restored)))
+	if assigner := o.hooks().Assigner; assigner != nil {
+		o.setAsideExcluded(assigner, restored)
+		assigner.Restore(slices.Sorted(maps.Keys(restored)))
 	}
 	all, err := o.source.Splits(ctx)
 	if err != nil {
@@ -191,16 +194,16 @@ const openAtOnce = 16
 
 // openReaders starts reading all splits that have not ended.
 func (o *Operator) openReaders(ctx context.Context) error {
-	most := 1
-	if _, ok := o.source.(connector.ConcurrentOpener); ok {
+	hooks, most := o.hooks(), 1
+	if hooks.ConcurrentOpen {
 		most = openAtOnce
 	}
 	readers, errs := make([]connector.Reader, len(o.splits)), make([]error, len(o.splits))
 	var opening sync.WaitGroup
 	places := make(chan struct{}, most)
 	for i, s := range o.splits {
-		if c, ok := o.source.(connector.EndedSplitChecker); ok && s.Ended && s.Position != nil {
-			errs[i] = c.CheckEnded(ctx, connector.Split{ID: s.id}, s.Position)
+		if hooks.CheckEnded != nil && s.Ended && s.Position != nil {
+			errs[i] = hooks.CheckEnded(ctx, connector.Split{ID: s.id}, s.Position)
 		}
 		if o.skips(s) {
 			continue
@@ -235,8 +238,8 @@ func (o *Operator) openReaders(ctx context.Context) error {
 
 // settle reconciles the positions of all splits together. A task is restored with the positions of the other tasks too.
 func (o *Operator) settle(ctx context.Context, restored map[string]progress) {
-	source, ok := o.source.(connector.PositionReconciler)
-	if !ok {
+	settle := o.hooks().Settle
+	if settle == nil {
 		return
 	}
 	at := make(map[string]connector.Position, len(restored))
@@ -245,7 +248,7 @@ func (o *Operator) settle(ctx context.Context, restored map[string]progress) {
 			at[id] = p.Position
 		}
 	}
-	for id, position := range source.Settle(ctx, at) {
+	for id, position := range settle(ctx, at) {
 		p := restored[id]
 		p.Position = position
 		restored[id] = p

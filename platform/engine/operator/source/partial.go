@@ -15,7 +15,7 @@ import (
 // partialDecoder decodes a rejected record once for each of Config.Projections. See ADR 151.
 // In an upsert stream, it first deletes the key of the record, because the previous row is outdated.
 type partialDecoder struct {
-	source      connector.Projector
+	project     func(*schema.Schema) connector.Projection
 	schema      *schema.Schema
 	columns     [][]string
 	key         []string // nil if a rejected record does not delete its key
@@ -31,12 +31,11 @@ type partialDecoder struct {
 }
 
 func (o *Operator) newPartialDecoder(s *split) *partialDecoder {
-	source, ok := o.source.(connector.Projector)
-	d := &partialDecoder{source: source, recordKeys: s.RecordKeys, schema: o.ctx.Outputs[Rows], columns: o.config.Projections, identifying: o.config.Identifying}
+	d := &partialDecoder{project: o.hooks().Project, recordKeys: s.RecordKeys, schema: o.ctx.Outputs[Rows], columns: o.config.Projections, identifying: o.config.Identifying}
 	if o.removesOutdated() {
 		d.key = connector.KeyColumns(keyOption(o.config.Options), d.schema)
 	}
-	if !ok || len(d.columns)+len(d.key)+len(d.identifying) == 0 {
+	if d.project == nil || len(d.columns)+len(d.key)+len(d.identifying) == 0 {
 		return nil
 	}
 	return d
@@ -45,14 +44,14 @@ func (o *Operator) newPartialDecoder(s *split) *partialDecoder {
 func (d *partialDecoder) open() {
 	d.rows = batch.NewBuilder(d.schema)
 	if columns := projection.Columns(d.schema, d.key); columns != nil {
-		d.keyColumns = d.source.Project(columns)
+		d.keyColumns = d.project(columns)
 	}
 	if len(d.identifying) > 0 || len(d.key) == 0 {
 		d.openIdentifying()
 	}
 	for _, names := range d.columns {
 		if columns := projection.Columns(d.schema, names); columns != nil {
-			if p := d.source.Project(columns); p != nil {
+			if p := d.project(columns); p != nil {
 				d.projections = append(d.projections, p)
 			}
 		}

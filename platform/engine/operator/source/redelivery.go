@@ -29,7 +29,7 @@ const maxFormatHeaderBytes = 256
 
 // redelivery tracks the records that a source has rejected, so that it can decode their dead letters. See ADR 154.
 type redelivery struct {
-	source connector.Recoverer
+	source connector.SourceHooks
 	list   *deadletter.Watchlist
 	key    []string
 
@@ -40,8 +40,8 @@ var _ deadletter.Replayer = (*Operator)(nil)
 
 // newRedelivery returns nil if the source cannot decode dead letters.
 func (o *Operator) newRedelivery() (r *redelivery, err error) {
-	source, ok := o.source.(connector.Recoverer)
-	if !ok || o.deps.Replayed {
+	source := o.hooks()
+	if source.Recover == nil || o.deps.Replayed {
 		return nil, nil
 	}
 	var options struct {

@@ -45,8 +45,8 @@ func (c *Config) CheckResync() error {
 
 // requestResync passes the requests to the connector. A request for all sources can be older than this source.
 func (o *Operator) requestResync() {
-	if s, ok := o.source.(connector.Resyncer); ok && len(o.ctx.Resyncs) > 0 && o.config.CheckResync() == nil {
-		s.RequestResync(o.ctx.Resyncs)
+	if requestResync := o.hooks().RequestResync; requestResync != nil && len(o.ctx.Resyncs) > 0 && o.config.CheckResync() == nil {
+		requestResync(o.ctx.Resyncs)
 	}
 }
 

@@ -69,14 +69,14 @@ func (o *Operator) Link(all []operator.Operator) (err error) {
 		m.noteResyncRequests(m.splits[0])
 		tables[i] = connector.LogTable{Source: m.source, After: m.splits[0].Position, StoredValues: m.allowStoredValues()}
 	}
-	source, ok := o.source.(connector.LogSource)
-	if !ok {
+	openLog := o.hooks().OpenLog
+	if openLog == nil {
 		return fmt.Errorf("sources that use connector %s cannot share a CDC connection", o.config.Connector)
 	}
 	answer := operator.NewWait(o.ctx.Meter, "waiting for a response")
 	answer.Begin()
 	defer answer.End()
-	if l.reader, err = source.OpenLog(o.life, tables); err != nil {
+	if l.reader, err = openLog(o.life, tables); err != nil {
 		return operator.UnlessCanceled(o.life, err)
 	}
 	l.progress = l.reader.Progress()

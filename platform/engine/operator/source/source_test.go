@@ -51,6 +51,10 @@ func (s *script) put(split int, f connector.Fetch) {
 	s.moved = make(chan struct{})
 }
 
+func (s *script) Hooks() connector.SourceHooks {
+	return connector.SourceHooks{Join: s.Join, Settle: s.Settle}
+}
+
 func (s *script) Splits(context.Context) ([]connector.Split, error) {
 	out := make([]connector.Split, len(s.splits))
 	for i := range out {

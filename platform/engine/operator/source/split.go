@@ -281,11 +281,11 @@ func (s *split) lagDue() <-chan time.Time {
 
 // count asks how much waits, which the last fetch knew only of its own time.
 func (s *split) count(ctx context.Context) {
-	r, ok := s.reader.(connector.LagReporter)
-	if !ok {
+	waiting := connector.ReaderHooksOf(s.reader).Waiting
+	if waiting == nil {
 		return
 	}
-	if n, err := r.Waiting(ctx); err == nil { // else it stays what was known last
+	if n, err := waiting(ctx); err == nil { // else it stays what was known last
 		s.behind.Store(n)
 		s.showLag()
 	}
@@ -381,9 +381,9 @@ func (s *split) item() (*snapshot.Item, error) {
 		return nil, nil
 	}
 	position := s.Position
-	if k, ok := s.reader.(connector.PositionSnapshotter); ok && !s.Ended {
+	if keep := connector.ReaderHooksOf(s.reader).Keep; keep != nil && !s.Ended {
 		var err error
-		if position, err = k.Keep(position); err != nil {
+		if position, err = keep(position); err != nil {
 			return nil, fmt.Errorf("split %s: %w", s.id, err)
 		}
 	}

@@ -45,8 +45,8 @@ func (s worldSink) Publish(ctx context.Context, t connector.Transaction) error {
 	return nil
 }
 
-// Republishes makes checkpoints retain the output, so that folds and garbage collection have to preserve it.
-func (worldSink) Republishes() {}
+// Hooks makes checkpoints retain the output, so that folds and garbage collection have to preserve it.
+func (worldSink) Hooks() connector.SinkHooks { return connector.SinkHooks{Republishes: true} }
 
 func (worldSink) Close() error { return nil }
 
@@ -74,4 +74,4 @@ func (w *worldWriter) Prepare(_ context.Context, id uint64) (connector.Transacti
 
 func (w *worldWriter) Buffered() int { return len(w.chunks) * rowBytes }
 
-func (*worldWriter) CommitsCheaply() {}
+func (*worldWriter) Hooks() connector.WriterHooks { return connector.WriterHooks{CommitsCheaply: true} }

@@ -42,8 +42,8 @@ type markedWriter struct {
 
 func newMarkedWriter(t *testing.T, c *RollbackCase, task int) *markedWriter {
 	w := &markedWriter{t: t, c: c, id: connector.WriterID{Pipeline: "rollback", Sink: "sink", Task: task}, sink: c.Open(t), marks: map[int]connector.Mark{}}
-	if _, ok := w.sink.(connector.RollbackDetector); !ok {
-		t.Fatalf("%T does not implement connector.RollbackDetector", w.sink)
+	if connector.SinkHooksOf(w.sink).Rollbacks == nil {
+		t.Fatalf("%T does not set connector.SinkHooks.Rollbacks", w.sink)
 	}
 	var err error
 	if w.writer, err = w.sink.Open(t.Context(), w.id); err != nil {
@@ -103,13 +103,13 @@ func (w *markedWriter) keep(marks []connector.Mark) {
 }
 
 func (w *markedWriter) check(marks []connector.Mark) error {
-	return w.persist(func() error { return w.sink.(connector.RollbackDetector).CheckMarks(w.t.Context(), marks) })
+	return w.persist(func() error { return connector.SinkHooksOf(w.sink).Rollbacks.CheckMarks(w.t.Context(), marks) })
 }
 
 // adopt replaces the marks with those of the destination.
 func (w *markedWriter) adopt() error {
 	return w.persist(func() error {
-		marks, err := w.sink.(connector.RollbackDetector).ReadMarks(w.t.Context(), w.id)
+		marks, err := connector.SinkHooksOf(w.sink).Rollbacks.ReadMarks(w.t.Context(), w.id)
 		clear(w.marks)
 		w.keep(marks)
 		return err
@@ -175,7 +175,7 @@ func SinkRollback(t *testing.T, c RollbackCase) {
 	unacknowledged.succeeds("repeated publication", unacknowledged.publish(repeated))
 	busy.succeeds("publication after the loss was accepted", errors.Join(busy.adopt(), busy.check(busy.published()), busy.publish(next), busy.check(busy.published())))
 	once(t, "at the end", c.Visible(t), visible+3*rollbackRows)
-	if _, ok := idle.sink.(connector.Republisher); !ok {
+	if !connector.SinkHooksOf(idle.sink).Republishes {
 		return
 	}
 

@@ -107,8 +107,8 @@ func (r *trial) put() {
 func (r *trial) run(ctx context.Context, dial Dial, goesOn func() bool) (err error) {
 	source, sink, now := r.Source(r.t, dial), r.Sink(r.t, dial), &r.now
 	defer func() { _ = errors.Join(source.Close(), sink.Close()) }() // a killed process reports no errors
-	if o, ok := source.(connector.OwnerSetter); ok {
-		o.Own(r.t.Name())
+	if own := connector.SourceHooksOf(source).Own; own != nil {
+		own(r.t.Name())
 	}
 	if err := publish(ctx, sink, now.txn); err != nil {
 		return err
@@ -153,8 +153,8 @@ func (r *trial) run(ctx context.Context, dial Dial, goesOn func() bool) (err err
 			continue
 		}
 		next := state{checkpoint: now.checkpoint + 1, at: f.After, seen: maps.Clone(seen)}
-		if k, ok := in.(connector.PositionSnapshotter); ok {
-			if next.at, err = k.Keep(f.After); err != nil {
+		if keep := connector.ReaderHooksOf(in).Keep; keep != nil {
+			if next.at, err = keep(f.After); err != nil {
 				return err
 			}
 		}

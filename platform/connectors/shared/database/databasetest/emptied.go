@@ -58,7 +58,7 @@ func EmptiedTables(t *testing.T, s Server, sink func(table string) connector.Sin
 		}
 		s.Exec(t, strings.ReplaceAll(c.change, "@", table))
 		restarted := sink(table)
-		detector := restarted.(connector.RollbackDetector)
+		detector := connector.SinkHooksOf(restarted).Rollbacks
 		for i, err := range []error{detector.CheckMarks(t.Context(), marks[false]), publish(running, "8:x"), publish(restarted, "9:x")} {
 			if lost, ok := errors.AsType[*connector.OutputLost](err); c.lost != (ok && lost.Replaced) || !c.lost && err != nil {
 				t.Errorf("%+v: step %d returned %v", c, i, err)
@@ -83,7 +83,7 @@ func EmptiedByCascade(t *testing.T, s Server, sink func(table string) connector.
 	marks := PrepareChanges(t, g.writers[0], 1, "1:x").Marks
 	check := func(want bool) {
 		t.Helper()
-		err := g.sinks[0].(connector.RollbackDetector).CheckMarks(t.Context(), marks)
+		err := connector.SinkHooksOf(g.sinks[0]).Rollbacks.CheckMarks(t.Context(), marks)
 		if lost, ok := errors.AsType[*connector.OutputLost](err); want != (ok && lost.Replaced) || !want && err != nil {
 			t.Fatalf("with the rows %s: got %v, want a loss: %t", g.rows(t), err, want)
 		}

@@ -192,7 +192,7 @@ func (g *group) run(t *testing.T, step groupStep, spilled bool) {
 	}{{failpoint.SinkChunkPublished, g.rows(t), step.rejected}, {failpoint.SinkAckLost, step.want, step.rejected}, {"", step.want, 0}} {
 		rejected = 0
 		disarm := failpoint.Arm(attempt.killedAt, 1, func() error { return errKilled })
-		err := g.sinks[0].(connector.GroupPublisher).PublishGroup(t.Context(), members)
+		err := connector.SinkHooksOf(g.sinks[0]).PublishGroup(t.Context(), members)
 		if disarm(); (err == nil) != (attempt.killedAt == "") || err != nil && !errors.Is(err, errKilled) {
 			t.Fatalf("%s, killed at %q: %v", step.name, attempt.killedAt, err)
 		}

@@ -77,7 +77,7 @@ func (r *LogReplica) open() error {
 	for i, s := range r.sources {
 		tables[i] = connector.LogTable{Source: s, After: r.positions[i]}
 	}
-	reader, err := r.sources[0].(connector.LogSource).OpenLog(r.ctx, tables)
+	reader, err := connector.SourceHooksOf(r.sources[0]).OpenLog(r.ctx, tables)
 	if err == nil {
 		r.reader, r.LogProgress, r.Tables, r.unseen = reader, reader.Progress(), cloneTables(r.saved), cloneMarks(r.savedUnseen)
 	}

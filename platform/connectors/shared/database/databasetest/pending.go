@@ -38,7 +38,7 @@ func (g *pendingGroup) restart(first bool) {
 	next := newGroup(g.t, g.server, g.sink, g.tables...)
 	g.sinks, g.writers = next.sinks, next.writers
 	for _, s := range g.sinks {
-		if _, err := s.(connector.PendingRetrier).OwnPending(g.t.Context(), "p", first); err != nil {
+		if _, err := connector.SinkHooksOf(s).Pending.OwnPending(g.t.Context(), "p", first); err != nil {
 			g.t.Fatal(err)
 		}
 	}
@@ -83,14 +83,16 @@ func (g *pendingGroup) publish(changes ...string) {
 		lists[i] = strings.Fields(changes[i])
 	}
 	members := g.spill(g.t, lists, 1+g.random.IntN(20))
-	g.survive(members, func() error { return g.sinks[0].(connector.GroupPublisher).PublishGroup(g.t.Context(), members) })
+	g.survive(members, func() error { return connector.SinkHooksOf(g.sinks[0]).PublishGroup(g.t.Context(), members) })
 }
 
 // retry makes a pass, and returns the number of rows that remain.
 func (g *pendingGroup) retry(pass connector.RetryPass) (remaining int) {
 	g.t.Helper()
 	for members := make([]connector.GroupMember, len(g.sinks)); !pass.Done; {
-		g.survive(members, func() error { return g.sinks[0].(connector.PendingRetrier).RetryPending(g.t.Context(), members, &pass) })
+		g.survive(members, func() error {
+			return connector.SinkHooksOf(g.sinks[0]).Pending.RetryPending(g.t.Context(), members, &pass)
+		})
 	}
 	for _, m := range pass.Members {
 		remaining += m.Remaining

@@ -86,7 +86,7 @@ func appendedRows(r *rand.Rand, checkpoint int) (lines []string) {
 
 func republish(t *testing.T, to connector.Sink, history []connector.Transaction, together bool) error {
 	if together {
-		return to.(connector.GroupPublisher).PublishGroup(t.Context(), []connector.GroupMember{{Sink: to, Transactions: history}})
+		return connector.SinkHooksOf(to).PublishGroup(t.Context(), []connector.GroupMember{{Sink: to, Transactions: history}})
 	}
 	for _, txn := range history {
 		if err := to.Publish(t.Context(), txn); err != nil {

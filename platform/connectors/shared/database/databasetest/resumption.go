@@ -15,7 +15,6 @@ import (
 // SharingScan is a scan of a database with snapshots.
 type SharingScan interface {
 	connector.Source
-	connector.EndedSplitChecker
 	database.SnapshotSharer
 }
 
@@ -71,7 +70,9 @@ func ResumedScans(t *testing.T, s Server, newScan func(table string, onChange co
 				var rest []string
 				var skipped bool
 				steps := []func() error{
-					func() error { return scan(a).CheckEnded(t.Context(), connector.Split{ID: "0/1"}, first.Last.After) },
+					func() error {
+						return connector.SourceHooksOf(scan(a)).CheckEnded(t.Context(), connector.Split{ID: "0/1"}, first.Last.After)
+					},
 					func() error {
 						resumed := Follow(t, scan(b), second.Last.After)
 						defer resumed.Close()

@@ -52,14 +52,14 @@ func Rollback(t *testing.T, s Server, sink func(table, marks string, grouped boo
 				txn.Previous, marks[i] = marks[i], txn.Marks
 			}
 		}
-		err := g.sinks[0].(connector.GroupPublisher).PublishGroup(t.Context(), members)
+		err := connector.SinkHooksOf(g.sinks[0]).PublishGroup(t.Context(), members)
 		if err == nil {
 			published = marks
 		}
 		return err
 	}
 	check := func(i int) error {
-		return g.sinks[i].(connector.RollbackDetector).CheckMarks(t.Context(), published[i])
+		return connector.SinkHooksOf(g.sinks[i]).Rollbacks.CheckMarks(t.Context(), published[i])
 	}
 	expectLoss := func(what string, err error, found uint64) {
 		t.Helper()

@@ -121,7 +121,7 @@ func SpilledTransactions(t *testing.T, s Server, sink func(table string) connect
 			for range 40 {
 				f.change()
 			}
-			if err := g.sinks[0].(connector.GroupPublisher).PublishGroup(t.Context(), g.spill(t, f.log[:], budget)); err != nil {
+			if err := connector.SinkHooksOf(g.sinks[0]).PublishGroup(t.Context(), g.spill(t, f.log[:], budget)); err != nil {
 				t.Fatalf("budget %d, round %d, changes %v: %v", budget, round, f.log, err)
 			}
 			want, annotations := f.want()

@@ -94,7 +94,7 @@ func (h *Harness) Expect(query string, want ...string) {
 }
 
 func (h *Harness) stale() map[string]string {
-	return h.Sink.(connector.StaleTableReporter).StaleTables()
+	return connector.SinkHooksOf(h.Sink).StaleTables()
 }
 
 // ExpectStale compares the stale tables with sorted names.
@@ -190,5 +190,5 @@ func (h *Harness) publishSpilled(all []connector.Transaction) error {
 		}
 		member.Transactions = append(member.Transactions, t)
 	}
-	return h.Sink.(connector.GroupPublisher).PublishGroup(h.t.Context(), []connector.GroupMember{member})
+	return connector.SinkHooksOf(h.Sink).PublishGroup(h.t.Context(), []connector.GroupMember{member})
 }

@@ -159,10 +159,10 @@ func rollback(h *Harness) {
 		h.t.Fatalf("the rollback was not detected: %v", err)
 	}
 	lost.Republished = true
-	lost.Chunks, err = h.Sink.(connector.RowOmitter).OmitRows(lost.Chunks, func(b *batch.Batch, row int) bool { return b.Columns[2].StringAt(row) == `{"id":3}` })
+	lost.Chunks, err = connector.SinkHooksOf(h.Sink).OmitRows(lost.Chunks, func(b *batch.Batch, row int) bool { return b.Columns[2].StringAt(row) == `{"id":3}` })
 	h.must(err)
 	h.must(h.publishSpilled([]connector.Transaction{lost, next}))
-	h.must(h.Sink.(connector.RollbackDetector).CheckMarks(ctx, next.Marks))
+	h.must(connector.SinkHooksOf(h.Sink).Rollbacks.CheckMarks(ctx, next.Marks))
 	h.Expect("SELECT * FROM @.t", "1", "2", "4")
 }
 
