@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/textfile"
+	"github.com/weirstream/weir/platform/record/rowdecoder"
 )
 
 // position is where a reader stands in a file, counted in bytes before
@@ -57,18 +58,16 @@ type reader struct {
 	unpacker *zstdReader // nil for other files
 	pump     *pump       // of standard input
 	text     *textfile.Reader
-	builder  *batch.Builder
-	decoder  format.Decoder
-	changes  format.Changes // the decoder, where its records tell of changes; else nil
-	record   format.Record  // at hand
-	broken   error          // what ended the last fetch early
-	about    []frame.Column // metadata
-	layout   *textLayout    // nil until a record is rejected
-	emitted  bool           // a batch has been returned
+	rows     *rowdecoder.Decoder // nil before begin
+	record   format.Record       // at hand
+	broken   error               // what ended the last fetch early
+	about    []frame.Column      // metadata
+	layout   *textLayout         // nil until a record is rejected
+	emitted  bool                // a batch has been returned
 }
 
 func (s *Source) open(ctx context.Context, name string, after connector.Position, size int64) (*reader, error) {
-	r := &reader{source: s, cfg: s.cfg, name: name, builder: batch.NewBuilder(s.cfg.Schema), record: format.Record{TimeMicros: format.NoTime}}
+	r := &reader{source: s, cfg: s.cfg, name: name, record: format.Record{TimeMicros: format.NoTime}}
 	from := position{}
 	if after != nil {
 		var err error
@@ -173,11 +172,15 @@ func (r *reader) begin() error {
 	}
 	said := r.text.Said()
 	said.Encoding = "" // the text is in UTF-8 by now
-	var err error
-	if r.decoder, err = r.cfg.NewDecoder(said); err != nil {
+	decoder, err := r.cfg.NewDecoder(said)
+	if err != nil {
 		return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 	}
-	r.changes, _ = r.decoder.(format.Changes)
+	cfg := rowdecoder.Config{Origin: r.name}
+	if len(r.cfg.Metadata) > 0 {
+		cfg.Complete = r.appendMetadata
+	}
+	r.rows = rowdecoder.New(batch.NewBuilder(r.cfg.Schema), decoder, cfg)
 	if notes := r.text.Notes(); len(notes) > 0 && r.cfg.Log != nil {
 		r.cfg.Log.Info("reading a file", "file", r.name, "found", strings.Join(notes, "; "))
 	}
@@ -228,7 +231,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.pump != nil {
 		r.pump.done = ctx.Done()
 	}
-	if r.decoder == nil {
+	if r.rows == nil {
 		if err := r.begin(); err != nil {
 			return connector.Fetch{}, fmt.Errorf("read %s: %w", r.name, err)
 		}
@@ -241,7 +244,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		rec, err := r.text.Next()
 		at, _ = r.text.Position()
 		if errors.Is(err, context.Canceled) { // of a wait for standard input
-			if r.builder.Len() == 0 && len(fetch.Rejected) == 0 {
+			if r.rows.Len() == 0 && len(fetch.Rejected) == 0 {
 				return fetch, err
 			}
 			break
@@ -253,7 +256,8 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		if err = rec.Err; err == nil && r.text.RepeatsHeader(rec.Value) {
 			err = errRepeatedHeader
 		} else if err == nil {
-			err = r.add(rec)
+			r.record.Value = rec.Value
+			err = r.rows.Decode(&r.record, connector.Offset{Sequence: uint64(rec.Number)})
 		}
 		if err != nil {
 			if format.Blank(err) {
@@ -267,12 +271,10 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 			break
 		}
 	}
-	if r.builder.Len() > 0 {
-		fetch.Batch = r.builder.Finish(r.name, 0)
-		if !r.emitted {
-			r.emitted, fetch.Warning = true, r.misnamedColumn()
-			r.source.checkPartitions(r.name, &fetch)
-		}
+	r.rows.Take(&fetch)
+	if fetch.Batch != nil && !r.emitted {
+		r.emitted, fetch.Warning = true, r.misnamedColumn()
+		r.source.checkPartitions(r.name, &fetch)
 	}
 	fetch.Bytes = int(at - begin)
 	fetch.After = r.Position()
@@ -283,23 +285,10 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	return fetch, nil
 }
 
-// add appends the rows of a record.
-func (r *reader) add(rec textfile.Record) error {
-	r.record.Value = rec.Value
-	if r.changes == nil {
-		err := r.decoder.Decode(r.builder, &r.record)
-		if err == nil {
-			describe(r.builder, r.about, 1)
-			r.builder.EndRead(batch.NoTime, uint64(rec.Number), 0)
-		}
-		return err
-	}
-	kinds, err := r.changes.DecodeChanges(r.builder, &r.record)
-	describe(r.builder, r.about, len(kinds))
-	for _, kind := range kinds {
-		r.builder.EndReadChange(batch.NoTime, uint64(rec.Number), 0, kind)
-	}
-	return err
+// appendMetadata implements rowdecoder.Config.Complete.
+func (r *reader) appendMetadata(_ *format.Record, rows int, _ []batch.Kind) error {
+	describe(r.rows.Builder, r.about, rows)
+	return nil
 }
 
 // ending says where reading ended.
@@ -315,14 +304,9 @@ func (r *reader) ending(err error) error {
 }
 
 func (r *reader) reject(rec textfile.Record, err error) connector.Rejected {
-	rejected := connector.Rejected{
-		Record:   connector.Raw{Value: bytes.Clone(rec.Value), TimeMicros: batch.NoTime, Topic: r.name, Sequence: uint64(rec.Number)},
-		Reason:   err.Error(),
-		Fatal:    format.Fatal(err),
-		Position: r.name + ":" + strconv.FormatInt(rec.Number, 10),
-		Opaque:   rec.Err != nil,
-	}
-	if !rejected.Opaque {
+	record := format.Record{Value: bytes.Clone(rec.Value), TimeMicros: format.NoTime}
+	rejected := r.rows.Reject(&record, connector.Offset{Sequence: uint64(rec.Number)}, r.name+":"+strconv.FormatInt(rec.Number, 10), err)
+	if rejected.Opaque = rec.Err != nil; !rejected.Opaque {
 		rejected.Record.File = r.textLayout()
 	}
 	return rejected

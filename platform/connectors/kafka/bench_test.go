@@ -38,7 +38,8 @@ func BenchmarkRead(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	r := &reader{Source: &Source{cfg: SourceConfig{Topic: "t", Schema: bytesSchema}}, decoder: d, builder: batch.NewBuilder(bytesSchema), last: -1}
+	r := &reader{Source: &Source{cfg: SourceConfig{Topic: "t", Schema: bytesSchema}}, last: -1}
+	r.rows = r.newRows(d)
 	b.ReportAllocs()
 	for done := 0; done < b.N; done += n {
 		r.page, r.pos.Offset = page{rest: answer}, 0

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/recordmeta"
+	"github.com/weirstream/weir/platform/record/rowdecoder"
 )
 
 // reader reads one partition.
@@ -22,16 +23,12 @@ type reader struct {
 	*Source
 	partition int32
 	feed      *feed
-	decoder   format.Decoder
-	changes   format.Changes // the decoder if it reads a changelog, otherwise nil
+	rows      *rowdecoder.Decoder
 	runs      format.Runs
 	keys      *format.KeyWatch // can be nil
-	builder   *batch.Builder
-	headers   bool               // the columns include the headers
-	follows   bool               // the caller requests the trace contexts of records
-	traced    []connector.Traced // of the current rows
-	forwards  bool               // see connector.Caller.ForwardsRetractions
-	origin    string             // the topic, in a form that differs from any Weir topic name
+	headers   bool             // the columns include the headers
+	follows   bool             // the caller requests the trace contexts of records
+	forwards  bool             // see connector.Caller.ForwardsRetractions
 
 	pos     position
 	resumed int64         // the records before this offset are only read to compare pos.Last
@@ -52,7 +49,7 @@ type reader struct {
 }
 
 func (s *Source) open(ctx context.Context, partition int32, after connector.Position) (*reader, error) {
-	r := &reader{Source: s, partition: partition, keys: connector.KeyWatchOf(ctx), follows: connector.CallerOf(ctx).Follows, last: -1, headers: s.cfg.Schema.Index("headers") >= 0 || slices.Contains(s.cfg.Metadata, recordmeta.Headers), origin: "kafka:" + s.cfg.Topic}
+	r := &reader{Source: s, partition: partition, keys: connector.KeyWatchOf(ctx), follows: connector.CallerOf(ctx).Follows, last: -1, headers: s.cfg.Schema.Index("headers") >= 0 || slices.Contains(s.cfg.Metadata, recordmeta.Headers)}
 	r.forwards = s.cfg.Retracts && connector.CallerOf(ctx).ForwardsRetractions
 	var err error
 	if after != nil {
@@ -88,9 +85,8 @@ func (s *Source) open(ctx context.Context, partition int32, after connector.Posi
 		r.last, r.held = hold, true
 	}
 	r.empty = r.pos.Offset >= r.end
-	r.decoder, r.builder = s.cfg.NewDecoder(), batch.NewBuilder(s.cfg.Schema)
-	r.runs = format.NewRuns(r.decoder)
-	r.changes, _ = r.decoder.(format.Changes)
+	decoder := s.cfg.NewDecoder()
+	r.rows, r.runs = r.newRows(decoder), format.NewRuns(decoder)
 	from := r.pos.Offset
 	if start, err := s.offset(now.start, partition); err == nil && r.pos.Last != (recordStamp{}) && r.pos.Last.Offset >= start {
 		from, r.resumed = min(r.pos.Last.Offset, from), from
@@ -210,11 +206,20 @@ func (r *reader) turn(ctx context.Context) error {
 	return nil
 }
 
+func (r *reader) newRows(decoder format.Decoder) *rowdecoder.Decoder {
+	// The prefix distinguishes the origin from any Weir topic.
+	cfg := rowdecoder.Config{Origin: "kafka:" + r.cfg.Topic, Partition: r.partition, Topic: r.cfg.Topic, Metadata: r.cfg.Metadata, Traces: r.follows}
+	if r.forwards {
+		cfg.Complete = r.noteRetractions
+	}
+	return rowdecoder.New(batch.NewBuilder(r.cfg.Schema), decoder, cfg)
+}
+
 // decode converts the records of the current page to rows.
 func (r *reader) decode(fetch *connector.Fetch, limit *fetchsize.Limit) error {
 	var rec entry
-	for r.builder.Len() < connector.MaxBatchRows && !limit.Reached(r.builder.Len()) {
-		if room := min(int(r.page.left), limit.Room(r.builder.Len())); r.runs.Due(room) && r.decodeRun(fetch, room) {
+	for r.rows.Len() < connector.MaxBatchRows && !limit.Reached(r.rows.Len()) {
+		if room := min(int(r.page.left), limit.Room(r.rows.Len())); r.runs.Due(room) && r.decodeRun(fetch, room) {
 			continue
 		}
 		more, err := r.page.next(&rec)
@@ -241,24 +246,19 @@ func (r *reader) decode(fetch *connector.Fetch, limit *fetchsize.Limit) error {
 		}
 		fetch.Bytes += len(rec.key) + len(rec.value)
 		r.record = format.Record{Key: rec.key, Value: rec.value, TimeMicros: rec.micros(), Keys: r.keys}
-		if r.headers || r.cfg.Framed || len(rec.value) == 0 || len(rec.key) > 0 && rec.key[0] == '{' { // see rowkey.EmptyHeader and FormHeader
+		if r.headers || r.follows || r.cfg.Framed || len(rec.value) == 0 || len(rec.key) > 0 && rec.key[0] == '{' { // see rowkey.EmptyHeader and FormHeader
 			r.record.Headers = rec.named()
 		}
-		if err := r.append(&r.record, uint64(rec.offset)); err != nil {
+		if err := r.rows.Decode(&r.record, connector.Offset{Sequence: uint64(rec.offset)}); err != nil {
 			if unready := (*format.Unready)(nil); errors.As(err, &unready) {
 				r.unready, r.pos.Offset = fmt.Errorf("topic %s, partition %d: %w", r.cfg.Topic, r.partition, err), rec.offset
 				r.pos.Last = before
 				break
 			}
 			fetch.Rejected = append(fetch.Rejected, r.reject(&rec, err))
-		} else if r.follows && r.changes == nil {
-			r.traced = connector.AppendTraced(r.traced, r.builder.Len()-1, rec.named())
 		}
 	}
-	if r.builder.Len() > 0 {
-		fetch.Batch = r.builder.Finish(r.origin, r.partition)
-		fetch.Traced, r.traced = r.traced, nil
-	}
+	r.rows.Take(fetch)
 	return nil
 }
 
@@ -271,49 +271,10 @@ func (r *reader) compareLast(rec *entry) error {
 	return r.lose(connector.DataLost{From: uint64(rec.offset), To: uint64(r.resumed) - 1, Reason: reason}, r.resumed)
 }
 
-// append adds the rows of a record.
-func (r *reader) append(record *format.Record, offset uint64) error {
-	if r.changes == nil {
-		err := r.decoder.Decode(r.builder, record)
-		if err == nil {
-			r.describe(record, offset, 1)
-			r.builder.EndRead(record.TimeMicros, offset, 0)
-		}
-		return err
-	}
-	kinds, err := r.changes.DecodeChanges(r.builder, record)
-	if err != nil {
-		return err
-	}
-	if r.forwards && len(record.Key) == 0 && slices.ContainsFunc(kinds, batch.TakesBack) {
-		r.unkeyedRetraction = true
-	}
-	r.describe(record, offset, len(kinds))
-	for _, kind := range kinds {
-		r.builder.EndReadChange(record.TimeMicros, offset, 0, kind)
-	}
-	return nil
-}
-
-// describe appends a record's metadata to the rows that were decoded from it.
-func (r *reader) describe(record *format.Record, offset uint64, rows int) {
-	first := len(r.cfg.Schema.Fields) - len(r.cfg.Metadata)
-	for i, m := range r.cfg.Metadata {
-		m.Append(r.builder.Column(first+i), &recordmeta.Record{
-			Key: record.Key, TimeMicros: record.TimeMicros, Headers: record.Headers, Topic: r.cfg.Topic, Partition: r.partition, Offset: int64(offset),
-		}, rows)
-	}
-}
-
 func (r *reader) reject(rec *entry, err error) connector.Rejected {
-	return connector.Rejected{
-		Record: connector.Raw{Key: rec.key, Value: rec.value, TimeMicros: rec.micros(), Headers: rec.named(),
-			Topic: r.origin, Partition: r.partition, Sequence: uint64(rec.offset)},
-		Reason:   err.Error(),
-		Fatal:    format.Fatal(err),
-		Opaque:   errors.Is(err, format.ErrForeignKey),
-		Position: fmt.Sprintf("%s partition %d offset %d", r.cfg.Topic, r.partition, rec.offset),
-	}
+	r.record.Headers = rec.named()
+	position := fmt.Sprintf("%s partition %d offset %d", r.cfg.Topic, r.partition, rec.offset)
+	return r.rows.Reject(&r.record, connector.Offset{Sequence: uint64(rec.offset)}, position, err)
 }
 
 func (r *reader) finish(fetch connector.Fetch) connector.Fetch {

@@ -24,13 +24,13 @@ func (r *reader) decodeRun(fetch *connector.Fetch, room int) bool {
 		run[i].offset, run[i].millis, next = rec.offset, rec.millis, rec.offset+1
 		run[i].bytes, run[i].unread = len(rec.key)+len(rec.value), len(ahead.body)
 	}
-	rows := r.runs.Decode(r.builder)
+	rows := r.runs.Decode(r.rows.Builder)
 	if rows == 0 {
 		return false
 	}
 	for i := range rows {
 		rec.millis = run[i].millis
-		r.builder.EndRead(rec.micros(), uint64(run[i].offset), 0)
+		r.rows.EndRead(rec.micros(), uint64(run[i].offset), 0)
 		fetch.Bytes += run[i].bytes
 	}
 	p, last := &r.page, run[rows-1]

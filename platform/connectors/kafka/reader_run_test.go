@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/format"
@@ -48,9 +47,10 @@ func TestRunsGiveTheSameFetchesAsSingleRecords(t *testing.T) {
 		decoder, _ := json.NewDecoder(columns, format.Options{})
 		from := r.Int64N(100)
 		in := &reader{
-			Source: &Source{cfg: SourceConfig{Schema: columns}}, decoder: decoder, builder: batch.NewBuilder(columns), follows: r.IntN(2) == 0,
+			Source: &Source{cfg: SourceConfig{Schema: columns}}, follows: r.IntN(2) == 0,
 			last: []int64{-1, 100 + r.Int64N(5000)}[r.IntN(2)], page: page{rest: randomBatches(r, 5000), from: from, at: from},
 		}
+		in.rows = in.newRows(decoder)
 		if runs {
 			in.runs = format.NewRuns(decoder)
 		}

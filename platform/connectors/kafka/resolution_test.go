@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
 	"github.com/weirstream/weir/platform/connectors/shared/registry/registrytest"
-	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/format"
 )
@@ -42,14 +42,13 @@ func decodeRecords(t *testing.T, with map[string]string, rows *schema.Schema, re
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &reader{Source: &Source{cfg: SourceConfig{Schema: rows}}, decoder: decoders(), builder: batch.NewBuilder(rows)}
-	r.changes, _ = r.decoder.(format.Changes)
+	r := (&reader{Source: &Source{cfg: SourceConfig{Schema: rows}}}).newRows(decoders())
 	for i := range records {
-		if r.append(&records[i], uint64(i)) != nil {
+		if r.Decode(&records[i], connector.Offset{Sequence: uint64(i)}) != nil {
 			rejected++
 		}
 	}
-	return databasetest.Changes(r.builder.Finish("", 0)), rejected
+	return databasetest.Changes(r.Finish("", 0)), rejected
 }
 
 func TestARejectedRecordLeavesNoRowInAnyFormat(t *testing.T) {

@@ -3,9 +3,20 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/format"
 )
+
+// noteRetractions implements rowdecoder.Config.Complete for checkRetractions.
+func (r *reader) noteRetractions(record *format.Record, _ int, kinds []batch.Kind) error {
+	if len(record.Key) == 0 && slices.ContainsFunc(kinds, batch.TakesBack) {
+		r.unkeyedRetraction = true
+	}
+	return nil
+}
 
 // checkRetractions fails if the current fetch has a retraction without a record key, and another partition can contain its row.
 // Weir's sink writes such a changelog to one partition.

@@ -113,7 +113,7 @@ func (b *bucket) newDecoder() (*entryDecoder, error) {
 }
 
 func (b *bucket) newRows(d format.Decoder) rows {
-	return rows{Builder: batch.NewBuilder(b.columns), origin: "nats-kv:" + b.name, decoder: d, metadata: b.metadata}
+	return newRows("nats-kv:"+b.name, b.columns, d, b.metadata, false)
 }
 
 // DecodeChanges implements format.Changes.

@@ -38,7 +38,7 @@ type reader struct {
 }
 
 func (r *reader) begin(ctx context.Context, f feed, after connector.Position) (_ connector.Reader, err error) {
-	r.feed, r.traces = f, connector.CallerOf(ctx).Follows
+	r.feed = f
 	if r.at, err = parsePosition(after); err == nil {
 		err = r.persist(ctx, "open "+r.origin, func() error { return f.start(ctx) })
 	}

@@ -10,17 +10,20 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/recordmeta"
+	"github.com/weirstream/weir/platform/record/rowdecoder"
 )
 
 // rows converts messages to the rows of a fetch.
 type rows struct {
-	*batch.Builder
-	origin   string
-	decoder  format.Decoder
-	metadata []recordmeta.Column
-	traces   bool // the caller requires the trace contexts of messages
-	fetch    connector.Fetch
-	record   format.Record
+	*rowdecoder.Decoder
+	origin string
+	fetch  connector.Fetch
+	record format.Record
+}
+
+func newRows(origin string, columns *schema.Schema, d format.Decoder, metadata []recordmeta.Column, traces bool) rows {
+	cfg := rowdecoder.Config{Origin: origin, Metadata: metadata, Traces: traces, NumberChanges: true}
+	return rows{Decoder: rowdecoder.New(batch.NewBuilder(columns), d, cfg), origin: origin}
 }
 
 // subjectless hides the subject, which is the key of a record, from the raw format's key column.
@@ -43,7 +46,7 @@ func newDecoder(name string, columns *schema.Schema, o format.Options) (format.D
 }
 
 // decode appends the rows of a message.
-func (r *rows) decode(m *message) (err error) {
+func (r *rows) decode(m *message) error {
 	r.fetch.Bytes += len(m.data) + 1
 	r.record = format.Record{Key: append(r.record.Key[:0], m.subject...), Value: m.data, TimeMicros: m.time / 1000}
 	if len(m.header) > 0 {
@@ -52,24 +55,7 @@ func (r *rows) decode(m *message) (err error) {
 			r.record.Headers[name] = []byte(m.header.Get(name))
 		}
 	}
-	before := r.Len()
-	if changes, ok := r.decoder.(format.Changes); ok {
-		var kinds []batch.Kind
-		kinds, err = changes.DecodeChanges(r.Builder, &r.record)
-		for i, kind := range kinds {
-			r.EndReadChange(r.record.TimeMicros, m.sequence, int32(i), kind)
-		}
-	} else if err = r.decoder.Decode(r.Builder, &r.record); err == nil {
-		r.EndRead(r.record.TimeMicros, m.sequence, 0)
-		if r.traces && len(m.header) > 0 {
-			r.fetch.Traced = connector.AppendTraced(r.fetch.Traced, before, r.record.Headers)
-		}
-	}
-	meta := recordmeta.Record{Key: r.record.Key, TimeMicros: r.record.TimeMicros, Headers: r.record.Headers, Offset: int64(m.sequence)}
-	for i, column := range r.metadata {
-		column.Append(r.Column(r.Schema().Len()-len(r.metadata)+i), &meta, r.Len()-before)
-	}
-	return err
+	return r.Decode(&r.record, connector.Offset{Sequence: m.sequence})
 }
 
 // add appends the rows of a message, or rejects it.
@@ -81,8 +67,9 @@ func (r *rows) add(m *message) {
 
 // reject records the failure of the last call of decode.
 func (r *rows) reject(m *message, err error) {
-	raw := connector.Raw{Key: []byte(m.subject), Value: m.data, TimeMicros: r.record.TimeMicros, Headers: r.record.Headers, Topic: r.origin, Sequence: m.sequence}
-	r.fetch.Rejected = append(r.fetch.Rejected, connector.Rejected{Record: raw, Reason: err.Error(), Fatal: format.Fatal(err), Position: fmt.Sprintf("%s, message %d", r.origin, m.sequence)})
+	rejected := r.Reject(&r.record, connector.Offset{Sequence: m.sequence}, fmt.Sprintf("%s, message %d", r.origin, m.sequence), err)
+	rejected.Record.Key = []byte(m.subject) // decode reuses the memory of the key
+	r.fetch.Rejected = append(r.fetch.Rejected, rejected)
 }
 
 func (r *rows) count() int { return r.Len() + len(r.fetch.Rejected) }
@@ -93,8 +80,7 @@ func (r *rows) full(limit *fetchsize.Limit) bool {
 
 func (r *rows) take() connector.Fetch {
 	f := r.fetch
-	if r.fetch = (connector.Fetch{}); r.Len() > 0 {
-		f.Batch = r.Finish(r.origin, 0)
-	}
+	r.fetch = connector.Fetch{}
+	r.Take(&f)
 	return f
 }

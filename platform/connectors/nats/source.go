@@ -12,7 +12,6 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/shared/projection"
-	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/recordmeta"
@@ -114,7 +113,7 @@ func (s *source) Open(ctx context.Context, split connector.Split, after connecto
 	if err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
-	r := &reader{client: client{server: &s.server}, rows: rows{Builder: batch.NewBuilder(s.Rows), origin: "nats:" + cmp.Or(s.stream, s.subject), decoder: decoder, metadata: s.Metadata}}
+	r := &reader{client: client{server: &s.server}, rows: newRows("nats:"+cmp.Or(s.stream, s.subject), s.Rows, decoder, s.Metadata, connector.CallerOf(ctx).Follows)}
 	if s.stream == "" {
 		return r.begin(ctx, &subjectFeed{reader: r, subject: s.subject, preview: connector.CallerOf(ctx).Once}, after)
 	}

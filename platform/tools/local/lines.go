@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/textfile"
+	"github.com/weirstream/weir/platform/record/rowdecoder"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -30,7 +31,7 @@ const rowsPerBatch = 1024
 type decoder struct {
 	config  source.Config
 	text    connectors.Text
-	decoder format.Decoder
+	rows    *rowdecoder.Decoder
 	record  format.Record // at hand
 	builder *batch.Builder
 	column  int // of event times; -1: none
@@ -73,20 +74,22 @@ func newDecoder(ctx *operator.Context) (*decoder, error) {
 }
 
 // follow makes the decoder by what is known of the records, which are in UTF-8.
-func (d *decoder) follow(said format.Options) (err error) {
+func (d *decoder) follow(said format.Options) error {
 	said.Encoding = ""
 	if formats.TellsChanges(d.text.Format) {
 		said.Key = connector.KeyColumns(d.text.Key, d.builder.Schema())
 	}
-	if d.decoder, err = formats.NewDecoder(d.text.Format, d.builder.Schema(), said); err != nil {
+	records, err := formats.NewDecoder(d.text.Format, d.builder.Schema(), said)
+	if err != nil {
 		return err
 	}
 	switch {
 	case d.source == planner.MessagesID:
-		d.decoder = &messageLines{}
+		records = &messageLines{}
 	case d.ingress():
-		d.decoder = recordLines{d.decoder, d.clock}
+		records = recordLines{records, d.clock}
 	}
+	d.rows = rowdecoder.New(d.builder, records, rowdecoder.Config{})
 	return nil
 }
 
@@ -113,23 +116,9 @@ func (d *decoder) add(r textfile.Record, headers map[string][]byte) error {
 	err := r.Err
 	if err == nil {
 		d.record = format.Record{Value: r.Value, TimeMicros: format.NoTime, Headers: headers}
-		if changes, ok := d.decoder.(format.Changes); ok {
-			var kinds []batch.Kind
-			if kinds, err = changes.DecodeChanges(d.builder, &d.record); err == nil {
-				for _, kind := range kinds {
-					d.builder.EndReadChange(batch.NoTime, uint64(r.Number), 0, kind)
-				}
-				return nil
-			}
-		} else {
-			err = d.decoder.Decode(d.builder, &d.record)
-		}
+		err = d.rows.Decode(&d.record, connector.Offset{Sequence: uint64(r.Number)})
 	}
-	if err == nil {
-		d.builder.EndRead(batch.NoTime, uint64(r.Number), 0)
-		return nil
-	}
-	if format.Blank(err) {
+	if err == nil || format.Blank(err) {
 		return nil
 	}
 	if d.dead == nil || errors.Is(err, errLine) || format.Fatal(err) {

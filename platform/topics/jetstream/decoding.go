@@ -2,10 +2,8 @@ package jetstream
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/nats-io/nats.go"
 	"github.com/weirstream/weir/abi"
@@ -16,28 +14,28 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/rowdecoder"
 )
 
 // decoding turns a partition's messages into batches of the declared columns.
 type decoding struct {
 	cfg       SourceConfig
 	partition int
-	raw       bool               // the declared columns are those of a plain byte stream
-	follows   bool               // somebody wants to know with which traces records come
-	traced    []connector.Traced // of the rows that append gathered
-	copies    []connector.Copy   // of the records that append has seen
-	trace     trace.Context      // of the frame at hand
+	raw       bool             // the declared columns are those of a plain byte stream
+	follows   bool             // somebody wants to know with which traces records come
+	copies    []connector.Copy // of the records that append has seen
+	trace     trace.Context    // of the frame at hand
 
 	keys *format.KeyWatch // can be nil
 	// requiresKeys is set if a retraction must be in the partition of its row, and scattered if only a record key ensures
 	// that for the current message.
 	requiresKeys, scattered bool
+	replayed                bool // the current record is a replayed dead letter
 
 	decoder format.Decoder
-	changes format.Changes // the decoder, where its records tell of changes; else nil
-	input   format.Record  // a local variable would be allocated for each record
+	input   format.Record // a local variable would be allocated for each record
 	runs    format.Runs
-	builder *batch.Builder
+	builder *rowdecoder.Decoder
 	frames  frame.StoredDecoder
 	fitting *projection // for the last foreign schema
 	kinds   []byte      // of the rows that convert gathers
@@ -64,12 +62,16 @@ const (
 )
 
 func newDecoding(cfg SourceConfig, partition int, follows bool) *decoding {
-	d := &decoding{follows: follows, cfg: cfg, partition: partition, raw: cfg.Schema.Equal(schema.Raw()), builder: batch.NewBuilder(cfg.Schema)}
+	d := &decoding{follows: follows, cfg: cfg, partition: partition, raw: cfg.Schema.Equal(schema.Raw())}
 	if cfg.NewDecoder != nil {
 		d.decoder = cfg.NewDecoder()
-		d.changes, _ = d.decoder.(format.Changes)
 		d.runs = format.NewRuns(d.decoder)
 	}
+	rows := rowdecoder.Config{Origin: cfg.Topic.Name, Partition: int32(partition), Topic: cfg.Topic.Name, Metadata: cfg.Metadata, Traces: follows}
+	if _, changelog := d.decoder.(format.Changes); changelog {
+		rows.Complete = d.checkRetractions
+	}
+	d.builder = rowdecoder.New(batch.NewBuilder(cfg.Schema), d.decoder, rows)
 	return d
 }
 
@@ -103,33 +105,24 @@ func (d *decoding) append(r *record, sequence uint64, row int32) error {
 	if len(r.headers) > 0 {
 		d.noteCopy(r, sequence, row)
 	}
+	d.replayed = len(d.copies) > copies
+	d.input = format.Record{Key: r.key, Value: r.value, TimeMicros: r.timeMicros, Headers: r.headers, Keys: d.keys}
+	at := connector.Offset{Sequence: sequence, Row: row}
 	switch {
-	case d.raw && d.decoder == nil:
-		appendRaw(d.builder, r)
-	case d.decoder == nil:
+	case d.decoder != nil:
+		return d.builder.Decode(&d.input, at)
+	case !d.raw:
 		return fmt.Errorf("cannot decode the record: it is not in Weir's columnar format, and the source specifies no other format; set the format option")
-	default:
-		d.input = format.Record{Key: r.key, Value: r.value, TimeMicros: r.timeMicros, Headers: r.headers, Keys: d.keys}
-		if d.changes != nil {
-			kinds, err := d.changes.DecodeChanges(d.builder, &d.input)
-			if d.scattered && len(r.key) == 0 && len(d.copies) == copies && slices.ContainsFunc(kinds, batch.TakesBack) {
-				d.builder.Cancel()
-				return errScatteredRetraction
-			}
-			d.describe(r, sequence, len(kinds))
-			for _, kind := range kinds {
-				d.builder.EndReadChange(r.timeMicros, sequence, row, kind)
-			}
-			return err
-		}
-		if err := d.decoder.Decode(d.builder, &d.input); err != nil {
-			return err
-		}
-		d.describe(r, sequence, 1)
 	}
-	d.builder.EndRead(r.timeMicros, sequence, row)
-	if d.follows && len(r.headers) > 0 {
-		d.traced = connector.AppendTraced(d.traced, d.builder.Len()-1, r.headers)
+	appendRaw(d.builder.Builder, r)
+	d.builder.EndRecord(&d.input, at)
+	return nil
+}
+
+// checkRetractions implements rowdecoder.Config.Complete.
+func (d *decoding) checkRetractions(r *format.Record, _ int, kinds []batch.Kind) error {
+	if d.scattered && len(r.Key) == 0 && !d.replayed && slices.ContainsFunc(kinds, batch.TakesBack) {
+		return errScatteredRetraction
 	}
 	return nil
 }
@@ -152,25 +145,17 @@ func appendRaw(b *batch.Builder, r *record) {
 }
 
 func (d *decoding) reject(r record, sequence uint64, row int32, err error, opaque bool) connector.Rejected {
-	topic := d.cfg.Topic.Name
-	return connector.Rejected{
-		Record: connector.Raw{
-			Key: r.key, Value: r.value, TimeMicros: r.timeMicros, Headers: r.headers,
-			Topic: topic, Partition: int32(d.partition), Sequence: sequence, Row: row,
-		},
-		Reason: err.Error(), Fatal: format.Fatal(err), Opaque: opaque || errors.Is(err, format.ErrForeignKey),
-		Position: topic + " partition " + strconv.Itoa(d.partition) + " sequence " + strconv.FormatUint(sequence, 10) +
-			" row " + strconv.Itoa(int(row)),
-	}
+	position := fmt.Sprintf("%s partition %d sequence %d row %d", d.cfg.Topic.Name, d.partition, sequence, row)
+	record := format.Record{Key: r.key, Value: r.value, TimeMicros: r.timeMicros, Headers: r.headers}
+	rejected := d.builder.Reject(&record, connector.Offset{Sequence: sequence, Row: row}, position, err)
+	rejected.Opaque = rejected.Opaque || opaque
+	return rejected
 }
 
 // finish puts what append gathered into a fetch, if there is anything.
 func (d *decoding) finish(fetch *connector.Fetch) {
 	fetch.Copies, d.copies = d.copies, nil
-	if d.builder.Len() > 0 {
-		fetch.Batch = d.builder.Finish(d.cfg.Topic.Name, int32(d.partition))
-		fetch.Traced, d.traced = d.traced, nil
-	}
+	d.builder.Take(fetch)
 }
 
 // open takes a message that is a frame; its rows come by next, without the

@@ -9,18 +9,6 @@ import (
 // message's stream sequence.
 type Metadata = recordmeta.Column
 
-// describe appends the metadata of a record to the rows that were decoded from it.
-func (d *decoding) describe(r *record, sequence uint64, rows int) {
-	if len(d.cfg.Metadata) == 0 {
-		return
-	}
-	first := len(d.cfg.Schema.Fields) - len(d.cfg.Metadata)
-	of := recordmeta.Record{Key: r.key, TimeMicros: r.timeMicros, Headers: r.headers, Topic: d.cfg.Topic.Name, Partition: int32(d.partition), Offset: int64(sequence)}
-	for i, m := range d.cfg.Metadata {
-		m.Append(d.builder.Column(first+i), &of, rows)
-	}
-}
-
 // wear sets a record's metadata from the metadata columns of its row.
 func (s *scatter) wear(r *record, b *batch.Batch, row int) {
 	first := len(s.cfg.Schema.Fields) - len(s.cfg.Metadata)

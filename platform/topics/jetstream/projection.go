@@ -194,7 +194,7 @@ func (d *decoding) decodeRun(start, end int) int {
 			break
 		}
 	}
-	rows := d.runs.Decode(d.builder)
+	rows := d.runs.Decode(d.builder.Builder)
 	for row := start; row < start+rows; row++ {
 		micros := d.whole.Time(row)
 		if micros == batch.NoTime {
@@ -213,11 +213,13 @@ func (d *decoding) convertRow(row int, r *record) error {
 		readRawRow(cols, row, r)
 		return d.append(r, d.delivery.stream, d.numbers.number(row))
 	}
-	if err := d.fitting.appendRow(d.builder, cols, row); err != nil {
+	if err := d.fitting.appendRow(d.builder.Builder, cols, row); err != nil {
 		d.builder.Cancel()
 		return err
 	}
-	d.describe(r, d.delivery.stream, 1)
+	if len(d.cfg.Metadata) > 0 {
+		d.builder.AppendMetadata(&format.Record{TimeMicros: r.timeMicros}, d.delivery.stream, 1)
+	}
 	d.builder.EndRead(d.whole.Time(row), d.delivery.stream, int32(row))
 	return nil
 }

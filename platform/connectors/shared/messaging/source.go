@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/rowdecoder"
 )
 
 // Message is a received message.
@@ -145,8 +146,9 @@ func (s *Source) Open(ctx context.Context, of connector.Split, after connector.P
 	if of.ID != split {
 		return nil, fmt.Errorf("%w: split %q not found", connector.ErrPermanent, of.ID)
 	}
-	r := &reader{Source: s, decoder: s.cfg.NewDecoder(), rows: batch.NewBuilder(s.cfg.Schema), follows: connector.CallerOf(ctx).Follows, once: connector.CallerOf(ctx).Once}
-	r.changes, _ = r.decoder.(format.Changes)
+	caller := connector.CallerOf(ctx)
+	rows := rowdecoder.New(batch.NewBuilder(s.cfg.Schema), s.cfg.NewDecoder(), rowdecoder.Config{Origin: s.cfg.Name, Traces: caller.Follows, NumberChanges: true})
+	r := &reader{Source: s, rows: rows, once: caller.Once}
 	if after != nil {
 		if err := json.Unmarshal(after, &r.at); err != nil {
 			return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
@@ -160,13 +162,10 @@ func (s *Source) Open(ctx context.Context, of connector.Split, after connector.P
 
 type reader struct {
 	*Source
-	decoder format.Decoder
-	changes format.Changes // nil if each message is one row
-	rows    *batch.Builder
+	rows    *rowdecoder.Decoder
 	at      position
 	drained bool
 	trouble outage.ReadRetry
-	follows bool // the caller requests the trace contexts of messages
 	once    bool // the caller only previews the first messages, and stops when none arrive for a while
 }
 
@@ -257,9 +256,7 @@ func (r *reader) next(ctx context.Context, fetch *connector.Fetch) error {
 		fetch.Lag = 1 // only the server knows the actual lag
 	}
 	r.place()
-	if r.rows.Len() > 0 {
-		fetch.Batch = r.rows.Finish(r.cfg.Name, 0)
-	}
+	r.rows.Take(fetch)
 	return nil
 }
 
@@ -279,27 +276,13 @@ func (r *reader) take(m *Message, fetch *connector.Fetch) error {
 	if m.Place != "" {
 		r.at.Place = m.Place
 	}
-	sequence := max(m.Sequence, r.at.N)
-	var kinds []batch.Kind
-	var err error
-	if r.changes != nil {
-		kinds, err = r.changes.DecodeChanges(r.rows, &m.Record)
-	} else if err = r.decoder.Decode(r.rows, &m.Record); err == nil {
-		r.rows.EndRead(m.TimeMicros, sequence, 0)
-		if r.follows && len(m.Headers) > 0 {
-			fetch.Traced = connector.AppendTraced(fetch.Traced, r.rows.Len()-1, m.Headers)
-		}
-	}
-	for i, kind := range kinds {
-		r.rows.EndReadChange(m.TimeMicros, sequence, int32(i), kind)
-	}
-	if unready := (*format.Unready)(nil); errors.As(err, &unready) {
+	at := connector.Offset{Sequence: max(m.Sequence, r.at.N)}
+	err := r.rows.Decode(&m.Record, at)
+	if _, unready := errors.AsType[*format.Unready](err); err == nil || unready {
 		return err
 	}
-	if err != nil {
-		raw := connector.Raw{Key: m.Key, Value: append([]byte(nil), m.Value...), TimeMicros: m.TimeMicros, Headers: m.Headers, Topic: r.cfg.Name, Sequence: sequence}
-		fetch.Rejected = append(fetch.Rejected, connector.Rejected{Record: raw, Reason: err.Error(), Fatal: format.Fatal(err), Position: fmt.Sprintf("%s, message %d", r.cfg.Name, sequence)})
-	}
+	m.Value = append([]byte(nil), m.Value...) // the inbox can reuse it
+	fetch.Rejected = append(fetch.Rejected, r.rows.Reject(&m.Record, at, fmt.Sprintf("%s, message %d", r.cfg.Name, at.Sequence), err))
 	return nil
 }
 
