@@ -1,12 +1,14 @@
 package migrate
 
 import (
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -65,7 +67,7 @@ func markScriptFaults(p Pipeline, compiled *pipelinespec.Pipeline) {
 			s.version = version2
 		}
 	}
-	s.statements, _ = syntax.Parse(s.text())
+	s.statements = p.Script.SQL.Statements
 	for _, statement := range s.statements {
 		switch statement := statement.(type) {
 		case *syntax.Insert:
@@ -89,7 +91,7 @@ func markScriptFaults(p Pipeline, compiled *pipelinespec.Pipeline) {
 	}
 }
 
-func (s *script) text() string { return strings.TrimPrefix(string(s.Text), "\xef\xbb\xbf") }
+func (s *script) text() string { return s.Script.SQL.Text }
 
 func (s *script) hasOperator(matches func(operator) bool) bool {
 	return slices.ContainsFunc(physical.LoadPlan(s.Graph).Nodes, func(n *physical.Node) bool { return matches(operator{Node: n}) })
@@ -104,7 +106,7 @@ func (s *script) hasRejectedQuery() bool {
 	if s.Compiled != nil {
 		return false
 	}
-	_, problems := sqlfile.Parse("", s.text(), nil)
+	_, problems, _ := sqlfile.Compile(budget.New(context.Background(), nil), sqlfile.Request{SQL: s.Script.SQL}) // nothing can stop this meter
 	if slices.ContainsFunc(problems, func(p pipelinespec.Problem) bool { return !s.isInQuery(p.Pos) }) {
 		return false // the others can be consequences
 	}

@@ -53,8 +53,8 @@ func TestAScriptRevealsWrongResults(t *testing.T) {
 		if g.KeptOperators = true; c.version == version2 {
 			g.Stages[0].Operators[0].Label = "t"
 		}
-		p := Pipeline{Graph: g, Text: []byte(tables + c.script), Continues: func(*pipelinespec.Pipeline) error { return &ChangeError{} }}
-		compiled, _, _ := frontend.ParseMetered(nil, p.Text, g.Defaults)
+		p := Pipeline{Graph: g, Script: frontend.Parse(nil, []byte(tables+c.script)), Continues: func(*pipelinespec.Pipeline) error { return &ChangeError{} }}
+		compiled, _, _ := p.Script.Compile(nil, g.Defaults)
 		markScriptFaults(p, compiled)
 		if got := Faults(g); (got == nil) != (c.want == "") || got != nil && !strings.Contains(got.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.script, got, c.want)

@@ -27,8 +27,8 @@ const (
 
 // Pipeline is a stored revision without a plan.
 type Pipeline struct {
-	Graph *jobgraph.Graph
-	Text  []byte // the result of Text
+	Graph  *jobgraph.Graph
+	Script *frontend.Script // of the result of Text
 	// Compile returns the result of today's compiler, which can be partial or nil if that rejects the text.
 	Compile    func(defaults map[string]string) (*pipelinespec.Pipeline, error)
 	ModuleName func(digest string) string
@@ -77,12 +77,12 @@ func Choose(p Pipeline) (Choice, error) {
 		}
 		return Choice{Route: Stop, Reason: faults}, nil
 	}
-	if c.Route, c.Plan = Keep, nil; !frontend.IsSQL(p.Text) {
+	if c.Route, c.Plan = Keep, nil; !p.Script.IsSQL() {
 		return c, nil
 	}
 	settings := compiled
 	if settings == nil {
-		settings = sqlfile.Settings(string(p.Text), p.Graph.Defaults)
+		settings = sqlfile.Settings(p.Script.SQL.Statements, p.Graph.Defaults)
 	}
 	plan, err := Operators(p.Graph, settings, p.ModuleName)
 	if err != nil {

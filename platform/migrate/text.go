@@ -68,7 +68,8 @@ func rewriteScript(script string) string {
 		return match
 	})
 	body := strings.TrimPrefix(script, "\xef\xbb\xbf")
-	edits := slices.Concat(optionEdits(body), settingEdits(body))
+	parsed := syntax.Parse(nil, body) // the compiler reports errors
+	edits := slices.Concat(optionEdits(parsed), settingEdits(parsed))
 	slices.SortFunc(edits, func(a, b edit) int { return cmp.Compare(a.From, b.From) })
 	var b strings.Builder
 	b.WriteString(script[:len(script)-len(body)])
@@ -80,9 +81,9 @@ func rewriteScript(script string) string {
 	return b.String() + body[at:]
 }
 
-func optionEdits(script string) (edits []edit) {
+func optionEdits(script *syntax.Script) (edits []edit) {
 	kind := "" // a hint or an ALTER statement usually follows the definition of its table
-	for _, list := range syntax.OptionLists(script) {
+	for _, list := range script.OptionLists() {
 		option := func(name string) string {
 			i := slices.IndexFunc(list, func(o syntax.Option) bool { return o.Key == name })
 			if i < 0 {
@@ -101,16 +102,16 @@ func optionEdits(script string) (edits []edit) {
 				name = "server-time-zone"
 			}
 			if name != o.Key {
-				edits = append(edits, edit{o.Span, strings.Replace(script[o.From:o.To], o.Key, name, 1)})
+				edits = append(edits, edit{o.Span, strings.Replace(script.Text[o.From:o.To], o.Key, name, 1)})
 			}
 		}
 	}
 	return edits
 }
 
-func settingEdits(script string) (edits []edit) {
-	statements, _ := syntax.Parse(script) // the compiler reports errors
-	for _, s := range statements {
+func settingEdits(parsed *syntax.Script) (edits []edit) {
+	script := parsed.Text
+	for _, s := range parsed.Statements {
 		if set, ok := s.(*syntax.Set); ok && set.Option.Key == "pipeline.plan-version" {
 			span := set.At()
 			if rest, ends := strings.CutPrefix(strings.TrimLeft(script[span.To:], " \t"), ";"); ends {

@@ -61,7 +61,7 @@ func TestFormerOptionNamesAreErrorsAndTheirReplacementsExist(t *testing.T) {
 		}
 	}
 	script := "SET 'pipeline.name' = 'p'; SET 'pipeline.plan-version' = '3'; CREATE MATERIALIZED VIEW v AS SELECT 1 AS n"
-	if _, problems := frontend.Parse([]byte(script), nil); len(problems) != 1 || !strings.Contains(problems[0].Message, "pipeline.plan-version") {
+	if _, problems := frontend.Parse(nil, []byte(script)).Pipeline(); len(problems) != 1 || !strings.Contains(problems[0].Message, "pipeline.plan-version") {
 		t.Errorf("the removed setting causes the problems %v", problems)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/connectors/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/connectors/shared/database/databasetest"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -192,9 +193,11 @@ func TestAReadTokenGetsTheCollationsOfPersistentTablesOnly(t *testing.T) {
 		return connector.Description{Columns: schema.MustParse("s:utf8"), NativeTypes: map[string]string{"s": "citext"}}, nil
 	}
 	for how, want := range map[pipelines.Inference]string{{Persistent: true}: "citext')", {}: "unknown')", {Draft: true}: "STRING)"} {
-		got, err := s.Infer(auth.With(t.Context(), auth.Principal{Role: catalog.RoleRead}), "default", []byte(script), how)
-		if err != nil || !strings.Contains(string(got), want) {
-			t.Errorf("%+v: got %s, %v; want %s", how, got, err, want)
+		got, err := s.Infer(auth.With(t.Context(), auth.Principal{Role: catalog.RoleRead}), "default", frontend.ParseSQL(nil, script), how)
+		if err != nil {
+			t.Errorf("%+v: %v", how, err)
+		} else if !strings.Contains(got.SQL.Text, want) {
+			t.Errorf("%+v: got %s; want %s", how, got.SQL.Text, want)
 		}
 	}
 }

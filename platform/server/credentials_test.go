@@ -91,8 +91,8 @@ func TestPipelinesAndTablesRejectTheSameCredentials(t *testing.T) {
 		_, err := s.controller().services.definitions.Define(t.Context(), &weirv1.DefineTablesRequest{Sql: table})
 		check("a persistent table", err)
 	}
-	if found := frontend.Credentials([]byte("pipeline: p\nsources: {in: {topic: a}}\nsinks: {out: {input: in, topic: b}}\n" +
-		"endpoints:\n  risk: {url: \"http://localhost/\", headers: {X-Api-Key: hunter2}}\n")); len(found) != 1 || found[0].Pos.Line != 5 {
+	if found := frontend.Parse(nil, []byte("pipeline: p\nsources: {in: {topic: a}}\nsinks: {out: {input: in, topic: b}}\n"+
+		"endpoints:\n  risk: {url: \"http://localhost/\", headers: {X-Api-Key: hunter2}}\n")).Credentials(); len(found) != 1 || found[0].Pos.Line != 5 {
 		t.Errorf("an endpoint: %v", found)
 	}
 }

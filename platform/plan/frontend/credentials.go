@@ -1,11 +1,10 @@
 package frontend
 
 import (
-	"bytes"
 	"encoding/json"
 	"maps"
 	"slices"
-	"unicode/utf8"
+	"strings"
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -20,28 +19,23 @@ type Credential struct {
 
 // Credentials returns the literal credentials in a valid pipeline file or SQL script, by the rule of persistent tables.
 // It includes unused definitions, because the whole text is stored.
-func Credentials(text []byte) (found []Credential) {
-	if IsSQL(text) {
-		script := plain(text)
-		for _, options := range syntax.OptionLists(script) {
+func (s *Script) Credentials() (found []Credential) {
+	if !s.isFile {
+		for _, options := range s.SQL.OptionLists() {
 			for _, o := range sqlfile.PlainSecrets(options) {
-				found = append(found, Credential{o.Key, o.Value, posAt([]byte(script), o.From)})
+				found = append(found, Credential{o.Key, o.Value, sqlfile.Position(s.SQL.Text, o.Span)})
 			}
 		}
 		return found
 	}
-	file, _ := Parse(text, nil)
+	file, _ := s.Pipeline()
 	for _, options := range optionLists(file) {
 		for _, o := range sqlfile.PlainSecrets(options) {
-			found = append(found, Credential{o.Key, o.Value, posAt(text, max(bytes.Index(text, []byte(o.Value)), 0))})
+			at := syntax.Span{From: strings.Index(s.unparsed, o.Value)}
+			found = append(found, Credential{o.Key, o.Value, sqlfile.Position(s.unparsed, at)})
 		}
 	}
 	return found
-}
-
-func posAt(text []byte, offset int) pipelinespec.Pos {
-	before := text[:offset]
-	return pipelinespec.Pos{Line: bytes.Count(before, []byte("\n")) + 1, Column: utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]) + 1}
 }
 
 // optionLists returns the options of everything in a pipeline file that connects to another system.

@@ -91,19 +91,16 @@ func DefinitionOf(s syntax.Statement) *Definition {
 
 // Definitions returns the statements of a script that only changes persistent objects, and nil for any other script. A script
 // that deploys a pipeline can also contain settings and temporary objects.
-func Definitions(script string) (out []*Definition) {
-	if first, _, _ := strings.Cut(script, " "); strings.EqualFold(first, "SELECT") {
-		return nil // lookups are not parsed twice
-	}
-	statements, errs := syntax.Parse(script)
-	for i, s := range statements {
-		d := DefinitionOf(s)
-		hoisted := i > 0 && s.At().From < statements[i-1].At().To // a stored script with DECLARE
+func (s *Script) Definitions() (out []*Definition) {
+	statements := s.SQL.Statements
+	for i, statement := range statements {
+		d := DefinitionOf(statement)
+		hoisted := i > 0 && statement.At().From < statements[i-1].At().To // a stored script with DECLARE
 		if out = append(out, d); d.Kind == "" && !d.Local() || hoisted {
 			return nil
 		}
 	}
-	if len(errs) > 0 || slices.ContainsFunc(out, (*Definition).Local) && !slices.ContainsFunc(out, (*Definition).Deploys) {
+	if len(s.SQL.Errors) > 0 || slices.ContainsFunc(out, (*Definition).Local) && !slices.ContainsFunc(out, (*Definition).Deploys) {
 		return nil
 	}
 	return out
@@ -111,12 +108,10 @@ func Definitions(script string) (out []*Definition) {
 
 // DefinesInSession reports whether a script changes persistent objects if it is entered in an interactive session, after the
 // local statements in before. A script that alters or drops an object of the session never does.
-func DefinesInSession(before, script string) bool {
-	earlier, _ := syntax.Parse(before)
-	local := localTablesAfter(earlier)
-	statements, _ := syntax.Parse(script)
-	if slices.ContainsFunc(statements, func(s syntax.Statement) bool { return local.has(changed(s)) }) {
+func (s *Script) DefinesInSession(before *Script) bool {
+	local := localTablesAfter(before.SQL.Statements)
+	if slices.ContainsFunc(s.SQL.Statements, func(statement syntax.Statement) bool { return local.has(changed(statement)) }) {
 		return false
 	}
-	return OnlyCatalogDDL(before, script) || slices.ContainsFunc(Definitions(script), func(d *Definition) bool { return d.Explicit })
+	return s.OnlyCatalogDDL(before) || slices.ContainsFunc(s.Definitions(), func(d *Definition) bool { return d.Explicit })
 }

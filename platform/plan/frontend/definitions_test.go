@@ -24,7 +24,8 @@ func TestWhichStatementsArePersistent(t *testing.T) {
 		{"CREATE TABLE t (a INT); INSERT INTO t VALUES (1)", false, false},
 		{"EXPLAIN INSERT INTO t TABLE u", false, false},
 	} {
-		if inScript, inShell := frontend.Definitions(c.sql) != nil, frontend.DefinesInSession("", c.sql); inScript != c.inScript || inShell != c.inShell {
+		script := frontend.ParseSQL(nil, c.sql)
+		if inScript, inShell := script.Definitions() != nil, script.DefinesInSession(frontend.ParseSQL(nil, "")); inScript != c.inScript || inShell != c.inShell {
 			t.Errorf("%s: persistent in a script: %t, in the shell: %t", c.sql, inScript, inShell)
 		}
 	}

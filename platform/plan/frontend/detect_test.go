@@ -44,7 +44,7 @@ func TestSQLIsDetectedWithoutAFileName(t *testing.T) {
 func TestExplainIsNeverExecuted(t *testing.T) {
 	for _, statement := range []string{"EXPLAIN INSERT INTO ledger VALUES (7);", "EXPLAIN SELECT 42;"} {
 		text := OfFile([]byte(ledger+statement), "a.sql")
-		_, applied := Parse(text, nil)
+		_, applied := Parse(nil, text).Pipeline()
 		_, run := parseOnce(text)
 		if len(applied) != 1 || len(run) != 1 || !strings.Contains(applied[0].Message, "EXPLAIN") || applied[0] != run[0] || run[0].Pos.Line != 2 {
 			t.Errorf("%s: apply reports %v, run reports %v", statement, applied, run)
@@ -68,6 +68,6 @@ func TestTableWithoutColumnsIsRejected(t *testing.T) {
 }
 
 func parseOnce(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
-	file, problems, _ := ParseLocal(budget.New(context.Background(), nil), text, false) // nothing can stop this meter
+	file, problems, _ := Parse(nil, text).CompileLocal(budget.New(context.Background(), nil), false) // nothing can stop this meter
 	return file, problems
 }

@@ -21,10 +21,10 @@ func TestSQLIsDistinguishedFromPipelineFiles(t *testing.T) {
 
 func TestASQLScriptIsNamedAfterItsFile(t *testing.T) {
 	const sql = "CREATE TABLE a (n INT) WITH ('connector' = 'topic', 'topic' = 'a', 'format' = 'json');\nCREATE TABLE b (n INT) WITH ('connector' = 'topic', 'topic' = 'b', 'format' = 'json');\nINSERT INTO b SELECT n FROM a"
-	if _, problems := Parse([]byte(sql), nil); len(problems) != 1 {
+	if _, problems := Parse(nil, []byte(sql)).Pipeline(); len(problems) != 1 {
 		t.Errorf("without a name: %v", problems)
 	}
-	f, problems := Parse(Named([]byte(sql), "copy.v2"), nil)
+	f, problems := Parse(nil, Named([]byte(sql), "copy.v2")).Pipeline()
 	if len(problems) > 0 || f.Name.Value != "copy-v2" || len(f.Sources) != 1 || len(f.Sinks) != 1 {
 		t.Errorf("%v %+v", problems, f)
 	}

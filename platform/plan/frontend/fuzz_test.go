@@ -21,10 +21,11 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("pipeline: clicks\nsources:\n  clicks: {topic: clicks}"))
 	f.Add([]byte("CREATE FUNCTION f(a ARRAY<INT>) RETURNS INT LANGUAGE PYTHON AS $b$ return a[0] $b$; SELECT f(ARRAY[1])"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		InlineFunctions(text)
-		_, _, _ = ParseMetered(nil, text, nil) // must not panic
-		_, _, _ = ParseLocal(budget.New(t.Context(), nil), text, true)
-		file, problems := Parse(text, nil)
+		script := Parse(nil, text)
+		script.InlineFunctions()
+		_, _, _ = script.Compile(nil, nil) // must not panic
+		_, _, _ = script.CompileLocal(budget.New(t.Context(), nil), true)
+		file, problems := script.Pipeline()
 		once, problemsOnce := parseOnce(text)
 		if file == nil && len(problems) == 0 || once == nil && len(problemsOnce) == 0 {
 			t.Fatalf("%q: neither a file nor a problem", text)

@@ -1,8 +1,6 @@
 package frontend
 
 import (
-	"bytes"
-
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/inline"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -20,16 +18,13 @@ func (f *InlineFunction) Problem(err error) pipelinespec.Problem {
 }
 
 // InlineFunctions returns the valid inline functions of a script. Planning requires their modules, and reports the others.
-func InlineFunctions(text []byte) (functions []InlineFunction) {
-	if !IsSQL(text) || !bytes.Contains(bytes.ToUpper(text), []byte("LANGUAGE")) {
-		return nil
-	}
-	for _, f := range functionsOf(text) {
+func (s *Script) InlineFunctions() (functions []InlineFunction) {
+	for _, f := range s.functions() {
 		if !inline.Is(f) {
 			continue
 		}
 		if script, err := inline.Translate(f); err == nil {
-			functions = append(functions, InlineFunction{script, sqlfile.Position(plain(text), f.As.Span)})
+			functions = append(functions, InlineFunction{script, sqlfile.Position(s.SQL.Text, f.As.Span)})
 		}
 	}
 	return functions

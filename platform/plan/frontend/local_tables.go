@@ -82,20 +82,18 @@ func outerReads(statements []syntax.Statement) (names []string) {
 
 // WithSessionDrops replaces DROP MATERIALIZED VIEW by DROP VIEW if the statements in before have created that view. No
 // pipeline maintains it, so it is a plain view.
-func WithSessionDrops(before, script string) string {
-	earlier, _ := syntax.Parse(before) // they have been validated
-	local := localTablesAfter(earlier)
-	statements, _ := syntax.Parse(script) // errors are reported when the script runs
+func (s *Script) WithSessionDrops(before *Script) *Script {
+	text, local := s.SQL.Text, localTablesAfter(before.SQL.Statements)
 	var out strings.Builder
 	copied := 0
-	for _, s := range statements {
-		drop, isDrop := s.(*syntax.Drop)
-		view, _ := local[localTable{changed(s), true}].(*syntax.CreateView)
+	for _, statement := range s.SQL.Statements {
+		drop, isDrop := statement.(*syntax.Drop)
+		view, _ := local[localTable{changed(statement), true}].(*syntax.CreateView)
 		if isDrop && drop.What == "MATERIALIZED VIEW" && view != nil && view.Materialized {
-			out.WriteString(script[copied:drop.From] + "DROP VIEW " + script[drop.Name[0].From:drop.Name[len(drop.Name)-1].To])
-			copied, drop.What = drop.To, "VIEW"
+			out.WriteString(text[copied:drop.From] + "DROP VIEW " + text[drop.Name[0].From:drop.Name[len(drop.Name)-1].To])
+			copied, statement = drop.To, &syntax.Drop{What: "VIEW", Name: drop.Name}
 		}
-		local.apply(s)
+		local.apply(statement)
 	}
-	return out.String() + script[copied:]
+	return s.edited(out.String() + text[copied:])
 }

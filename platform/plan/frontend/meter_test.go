@@ -29,7 +29,14 @@ func TestTheMeterStopsThePlannerAndLocalRuns(t *testing.T) {
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	for name, step := range map[string]func(*budget.Meter) error{
-		"compile": func(m *budget.Meter) error { _, _, err := ParseLocal(m, text, true); return err },
+		"compile": func(m *budget.Meter) error { _, _, err := Parse(nil, text).CompileLocal(m, true); return err },
+		"parse": func(m *budget.Meter) error {
+			_, _, err := Parse(m, []byte("VALUES 1"+strings.Repeat(", 1", 10_000)+" x")).Compile(nil, nil)
+			return err
+		},
+		"edit": func(m *budget.Meter) error {
+			return ParseSQL(nil, "VALUES 1").WithMeter(m).Append("; VALUES 1" + strings.Repeat(", 1", 10_000)).SQL.Stopped
+		},
 		"plan": func(m *budget.Meter) error {
 			_, _, err := planner.MakeMetered(m, file, revisedWorld{}, nil)
 			return err

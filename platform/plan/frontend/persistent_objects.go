@@ -40,7 +40,5 @@ func (d *declarations) add(mentioned []syntax.Object) {
 	}
 }
 
-// parse parses a part of the script with the objects that are declared so far.
-func (d *declarations) parse(text string) ([]syntax.Statement, []*syntax.Error) {
-	return syntax.Parse(text + "\n;" + strings.Join(d.statements, ";"))
-}
+// suffix returns the text that declares the objects so far at the end of a script.
+func (d *declarations) suffix() string { return "\n;" + strings.Join(d.statements, ";") }

@@ -1,7 +1,6 @@
 package frontend
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,22 +16,26 @@ type Tables func(name string) string
 
 // WithDefinitions appends the current definitions of the persistent objects that a script uses, and those of extra, so later
 // catalog changes do not affect it. Positions in the script do not change.
-func WithDefinitions(text []byte, tables Tables, objects Objects, extra ...syntax.Object) []byte {
-	statements, errs := syntax.Parse(string(text)) // including any byte order mark
+func (s *Script) WithDefinitions(tables Tables, objects Objects, extra ...syntax.Object) *Script {
 	declared := &declarations{objects: objects, known: map[syntax.Object]bool{}}
-	for _, s := range statements {
-		if d := DefinitionOf(s); d.Kind != "" {
+	for _, statement := range s.SQL.Statements {
+		if d := DefinitionOf(statement); d.Kind != "" {
 			declared.known[syntax.ObjectNamed(d.Kind, d.Name().Text)] = true
-		} else if database, ok := s.(*syntax.Database); ok {
+		} else if database, ok := statement.(*syntax.Database); ok {
 			declared.known[syntax.ObjectNamed(KindCatalog, database.Name.Text)] = true
 		}
 	}
-	if declared.add(append(syntax.Mentions(string(text)), extra...)); len(declared.statements) > 0 {
-		statements, errs = declared.parse(string(text))
+	resolved := s // catalogs determine which names are those of tables
+	if declared.add(append(s.SQL.Mentions(), extra...)); len(declared.statements) > 0 {
+		resolved = s.Append(declared.suffix())
 	}
-	if len(errs) > 0 {
-		return text // the errors are reported when the script is compiled
+	if resolved.SQL.Stopped != nil {
+		return resolved
 	}
+	if len(resolved.SQL.Errors) > 0 {
+		return s // the errors are reported when the script is compiled
+	}
+	statements := resolved.SQL.Statements
 	local, seen := localTablesAfter(statements), map[string]bool{}
 	var found []string
 	for names := outerReads(statements); len(names) > 0; names = names[1:] {
@@ -43,30 +46,31 @@ func WithDefinitions(text []byte, tables Tables, objects Objects, extra ...synta
 		seen[name] = true
 		if statement := tables(name); statement != "" {
 			declared.add(syntax.Mentions(statement))
-			more, _ := declared.parse(statement) // it was validated when it was created
-			for _, s := range more {
-				names = append(names, syntax.Reads(s)...)
+			for _, definition := range syntax.Parse(nil, statement+declared.suffix()).Statements { // it was validated when it was created
+				names = append(names, syntax.Reads(definition)...)
 			}
 			found = append(found, statement)
 		}
 	}
-	if found = append(found, declared.statements...); len(found) == 0 {
-		return text
+	return s.withStatements(sqlfile.PersistentHeading, append(found, declared.statements...))
+}
+
+// withStatements appends statements of the default database after a comment.
+func (s *Script) withStatements(comment string, statements []string) *Script {
+	if len(statements) == 0 {
+		return s
 	}
-	if createsDatabase(statements) {
-		found = slices.Insert(found, 0, "USE "+syntax.DefaultDatabase)
+	if createsDatabase(s.SQL.Statements) {
+		statements = slices.Insert(statements, 0, "USE "+syntax.DefaultDatabase)
 	}
-	return fmt.Appendf(bytes.Clone(text), "\n;\n%s\n%s;\n", sqlfile.PersistentHeading, strings.Join(found, ";\n"))
+	return s.Append("\n;\n" + comment + "\n" + strings.Join(statements, ";\n") + ";\n")
 }
 
 // UndeclaredTables returns the names of the tables and views that a SQL script uses but does not create.
-func UndeclaredTables(text []byte) (names []string) {
-	if !IsSQL(text) {
-		return nil
-	}
-	statements, _ := syntax.Parse(string(text)) // the statements without errors suffice
-	for _, s := range statements {
-		names = append(names, syntax.Reads(s)...)
+func (s *Script) UndeclaredTables() (names []string) {
+	statements := s.SQL.Statements // those without errors suffice
+	for _, statement := range statements {
+		names = append(names, syntax.Reads(statement)...)
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
 		return slices.ContainsFunc(statements, func(s syntax.Statement) bool { return made(s) == name })
@@ -99,13 +103,13 @@ func isCatalog(s syntax.Statement) bool {
 // heading matches the start of a statement that creates a persistent object.
 var heading = lazyregexp.New("^(?:CREATE|DECLARE)(?: AGGREGATE)? (TABLE|VIEW|FUNCTION|MODEL|CATALOG) `?([\\w-]+)")
 
-// AttributeProblems attributes problems in the appended definitions to their tables.
-func AttributeProblems(text, completed []byte, problems []pipelinespec.Problem) []pipelinespec.Problem {
-	if len(text) == len(completed) {
+// AttributeProblems attributes problems in the definitions that completed has appended to s to their tables.
+func (s *Script) AttributeProblems(completed *Script, problems []pipelinespec.Problem) []pipelinespec.Problem {
+	if len(s.SQL.Text) == len(completed.SQL.Text) {
 		return problems
 	}
-	own := bytes.Count(text, []byte("\n")) + 1
-	lines := strings.Split(string(completed), "\n")
+	own := strings.Count(s.SQL.Text, "\n") + 1
+	lines := strings.Split(completed.SQL.Text, "\n")
 	for i := range problems {
 		p := &problems[i]
 		if p.Pos.Line <= own {
@@ -125,15 +129,14 @@ func AttributeProblems(text, completed []byte, problems []pipelinespec.Problem) 
 // OnlyCatalogDDL reports whether a script only creates, alters and drops persistent tables and views.
 // before contains the preceding statements, whose tables are local. After CREATE DATABASE or
 // CREATE CATALOG, all tables are.
-func OnlyCatalogDDL(before, text string) bool {
-	earlier, _ := syntax.Parse(before)
+func (s *Script) OnlyCatalogDDL(before *Script) bool {
+	earlier := before.SQL.Statements
 	if createsDatabase(earlier) || slices.ContainsFunc(earlier, isCatalog) {
 		return false
 	}
 	local := localTablesAfter(earlier)
-	statements, errs := syntax.Parse(text)
-	for _, s := range statements {
-		switch s := s.(type) {
+	for _, statement := range s.SQL.Statements {
+		switch s := statement.(type) {
 		case *syntax.CreateTable:
 			if s.Temporary || s.Query != nil {
 				return false
@@ -154,5 +157,5 @@ func OnlyCatalogDDL(before, text string) bool {
 			return false
 		}
 	}
-	return len(errs) == 0 && len(statements) > 0
+	return len(s.SQL.Errors) == 0 && len(s.SQL.Statements) > 0
 }

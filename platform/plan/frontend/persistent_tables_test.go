@@ -19,7 +19,7 @@ var catalog = map[string]string{
 }
 
 func completed(text string) string {
-	return string(frontend.WithDefinitions([]byte(text), func(name string) string { return catalog[name] }, func(syntax.Object) string { return "" }))
+	return string(frontend.ParseSQL(nil, text).WithDefinitions(func(name string) string { return catalog[name] }, func(syntax.Object) string { return "" }).Text())
 }
 
 // A script receives the definitions that it uses, transitively. Its own tables take precedence.
@@ -58,16 +58,16 @@ func TestUsedDefinitionsAreAppended(t *testing.T) {
 func TestErrorsInAPersistentTableNameIt(t *testing.T) {
 	const text = "SET 'pipeline.name' = 'p';\nCREATE MATERIALIZED VIEW v AS\nSELECT * FROM wrong"
 	whole := completed(text)
-	_, problems := frontend.Parse([]byte(whole), nil)
+	_, problems := frontend.Parse(nil, []byte(whole)).Pipeline()
 	if len(problems) == 0 {
 		t.Fatal("it is taken")
 	}
-	p := frontend.AttributeProblems([]byte(text), []byte(whole), problems)[0]
+	p := frontend.ParseSQL(nil, text).AttributeProblems(frontend.ParseSQL(nil, whole), problems)[0]
 	if p.Pos != (pipelinespec.Pos{Line: 1, Column: 1}) || !strings.HasPrefix(p.Message, "persistent view wrong: unknown column nothing") {
 		t.Errorf("%+v", p)
 	}
 	own := []pipelinespec.Problem{{Pos: pipelinespec.Pos{Line: 3, Column: 2}, Message: "x"}}
-	if got := frontend.AttributeProblems([]byte(text), []byte(whole), own)[0]; fmt.Sprint(got) != fmt.Sprint(own[0]) {
+	if got := frontend.ParseSQL(nil, text).AttributeProblems(frontend.ParseSQL(nil, whole), own)[0]; fmt.Sprint(got) != fmt.Sprint(own[0]) {
 		t.Errorf("a problem of the text itself moved: %+v", got)
 	}
 }
@@ -87,7 +87,7 @@ func TestOnlyCatalogDDL(t *testing.T) {
 		"CREATE TABL t (a INT)":                                     false,
 		"":                                                          false,
 	} {
-		if got := frontend.OnlyCatalogDDL(before, text); got != want {
+		if got := frontend.ParseSQL(nil, text).OnlyCatalogDDL(frontend.ParseSQL(nil, before)); got != want {
 			t.Errorf("%s: %t, want %t", text, got, want)
 		}
 	}

@@ -1,7 +1,6 @@
 package frontend
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
@@ -11,23 +10,23 @@ import (
 // SplitQueries splits a script into one script per statement that returns rows or inserts values, each with the
 // preceding definitions and with unchanged positions. A script with at most one such statement is
 // returned unchanged.
-func SplitQueries(text string) []string {
-	statements, errs := syntax.Parse(text)
+func (s *Script) SplitQueries() []*Script {
+	text := s.SQL.Text
 	var asked []syntax.Span
-	for _, s := range statements {
-		switch s.(type) {
+	for _, statement := range s.SQL.Statements {
+		switch statement.(type) {
 		case *syntax.Show, *syntax.Look, *syntax.Explain:
-			asked = append(asked, s.At())
+			asked = append(asked, statement.At())
 		default:
-			if insertsValues(s) {
-				asked = append(asked, s.At())
+			if insertsValues(statement) {
+				asked = append(asked, statement.At())
 			}
 		}
 	}
-	if len(errs) > 0 || len(asked) < 2 {
-		return []string{text}
+	if len(s.SQL.Errors) > 0 || len(asked) < 2 {
+		return []*Script{s}
 	}
-	out := make([]string, len(asked))
+	out := make([]*Script, len(asked))
 	for i := range asked {
 		var b strings.Builder
 		from := 0
@@ -37,7 +36,7 @@ func SplitQueries(text string) []string {
 			from = other.To
 		}
 		b.WriteString(text[from:asked[i].To])
-		out[i] = b.String()
+		out[i] = s.edited(b.String())
 	}
 	return out
 }
@@ -49,32 +48,26 @@ func insertsValues(s syntax.Statement) bool {
 }
 
 // InsertsValues reports whether a script inserts literal rows, and runs no other query.
-func InsertsValues(text string) bool {
-	statements, errs := syntax.Parse(text)
-	for _, s := range statements {
-		switch s := s.(type) {
+func (s *Script) InsertsValues() bool {
+	for _, statement := range s.SQL.Statements {
+		switch st := statement.(type) {
 		case *syntax.Show, *syntax.Look, *syntax.Explain, *syntax.Mirror:
 			return false
 		case *syntax.CreateView:
-			if s.Materialized {
+			if st.Materialized {
 				return false
 			}
 		case *syntax.CreateTable:
-			if s.Query != nil {
+			if st.Query != nil {
 				return false
 			}
 		case *syntax.Insert:
-			if !insertsValues(s) {
+			if !insertsValues(st) {
 				return false
 			}
 		}
 	}
-	return len(errs) == 0 && slices.ContainsFunc(statements, insertsValues)
-}
-
-// Renamed sets the pipeline name of a script, overriding any that it has. Positions in the script do not change.
-func Renamed(text []byte, name string) []byte {
-	return append(append(bytes.Clone(text), "\n;\nSET 'pipeline.name' = '"...), name+"';\n"...)
+	return len(s.SQL.Errors) == 0 && slices.ContainsFunc(s.SQL.Statements, insertsValues)
 }
 
 // blank replaces every character except newlines with a space.

@@ -15,7 +15,11 @@ func TestEachQueryKeepsThePrecedingDefinitions(t *testing.T) {
 			"CREATE VIEW v AS SELECT 1; DESCRIBE v", "CREATE VIEW v AS SELECT 1;           ; SET 'a' = 'b'; SELECT * FROM v"},
 		"SELECT 1; SELECT FROM": {"SELECT 1; SELECT FROM"},
 	} {
-		if got := frontend.SplitQueries(text); !slices.Equal(got, want) {
+		var got []string
+		for _, step := range frontend.ParseSQL(nil, text).SplitQueries() {
+			got = append(got, step.SQL.Text)
+		}
+		if !slices.Equal(got, want) {
 			t.Errorf("%q\ngives %q\nwant  %q", text, got, want)
 		}
 	}
@@ -31,8 +35,8 @@ func TestOnlyInsertsOfLiteralRowsRunAsStatements(t *testing.T) {
 		table + "EXPLAIN INSERT INTO t VALUES (1)":                           {false},
 	} {
 		var got []bool
-		for _, step := range frontend.SplitQueries(text) {
-			got = append(got, frontend.InsertsValues(step))
+		for _, step := range frontend.ParseSQL(nil, text).SplitQueries() {
+			got = append(got, step.InsertsValues())
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: %v, want %v", text, got, want)

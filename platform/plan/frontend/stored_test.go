@@ -25,7 +25,7 @@ func TestAStoredPlanRoundTrips(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		f, problems := Parse(Named(text, "p"), nil)
+		f, problems := Parse(nil, Named(text, "p")).Pipeline()
 		if len(problems) > 0 {
 			continue
 		}

@@ -1,7 +1,6 @@
 package frontend
 
 import (
-	"bytes"
 	"slices"
 	"strings"
 
@@ -16,8 +15,12 @@ type Modules func(name string) (planner.Module, bool)
 
 // Typed adds the omitted argument and return types of UDFs to a script, from their modules, so that
 // the script can be planned without them. Unknown functions are left unchanged.
-func Typed(text []byte, modules Modules) []byte {
-	functions := untyped(text)
+func (s *Script) Typed(modules Modules) *Script {
+	functions := s.untyped()
+	if len(functions) == 0 {
+		return s
+	}
+	text := []byte(s.SQL.Text)
 	for i := len(functions) - 1; i >= 0; i-- { // backward, so that earlier positions stay valid
 		f := functions[i]
 		module, name, _ := strings.Cut(f.As.Text, "#")
@@ -33,23 +36,20 @@ func Typed(text []byte, modules Modules) []byte {
 			text = slices.Insert(text, f.To, []byte(" WITH STATE")...)
 		}
 	}
-	return text
+	return s.edited(string(text))
 }
 
 // OmitsTypes reports whether a script omits types that Typed would add.
-func OmitsTypes(text []byte) bool { return len(untyped(text)) > 0 }
+func (s *Script) OmitsTypes() bool { return len(s.untyped()) > 0 }
 
 // untyped returns the functions of a script that omit their return type, and the aggregates that omit whether they keep
 // state.
-func untyped(text []byte) []*syntax.CreateFunction {
-	if !IsSQL(text) || !bytes.Contains(bytes.ToUpper(text), []byte("FUNCTION")) {
-		return nil
-	}
-	if bytes.HasPrefix(text, []byte("\xef\xbb\xbf")) {
-		return nil // the positions would be shifted
+func (s *Script) untyped() []*syntax.CreateFunction {
+	if s.unparsed == byteOrderMark || strings.HasPrefix(s.SQL.Text[s.SQL.Start:], byteOrderMark) {
+		return nil // such a script is stored as it is
 	}
 	var out []*syntax.CreateFunction
-	for _, f := range functionsOf(text) {
+	for _, f := range s.functions() {
 		if inline.Is(f) {
 			continue
 		}
@@ -60,11 +60,11 @@ func untyped(text []byte) []*syntax.CreateFunction {
 	return out
 }
 
-func functionsOf(text []byte) []*syntax.CreateFunction {
+// functions returns the functions of a script in the order of the text.
+func (s *Script) functions() []*syntax.CreateFunction {
 	var out []*syntax.CreateFunction
-	statements, _ := syntax.Parse(plain(text))
-	for _, s := range statements {
-		if f, ok := s.(*syntax.CreateFunction); ok {
+	for _, statement := range s.SQL.Statements {
+		if f, ok := statement.(*syntax.CreateFunction); ok {
 			out = append(out, f)
 		}
 	}
@@ -74,19 +74,19 @@ func functionsOf(text []byte) []*syntax.CreateFunction {
 
 // ModulePaths returns the modules that a pipeline references by path. They may be required to parse
 // the rest of it.
-func ModulePaths(text []byte) []string {
-	if !IsSQL(text) {
-		f, problems := Parse(text, nil)
+func (s *Script) ModulePaths() []string {
+	if s.isFile {
+		f, problems := s.Pipeline()
 		if len(problems) > 0 {
 			return nil
 		}
 		return f.ModulePaths()
 	}
 	var paths []string
-	statements, _ := syntax.Parse(plain(text))
+	statements := slices.Clone(s.SQL.Statements)
 	slices.SortStableFunc(statements, func(a, b syntax.Statement) int { return a.At().From - b.At().From }) // DECLARE is parsed first
-	for _, s := range statements {
-		if module := moduleOf(s); pipelinespec.IsModuleFile(module) && !slices.Contains(paths, module) {
+	for _, statement := range statements {
+		if module := moduleOf(statement); pipelinespec.IsModuleFile(module) && !slices.Contains(paths, module) {
 			paths = append(paths, module)
 		}
 	}

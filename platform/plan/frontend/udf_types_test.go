@@ -35,11 +35,11 @@ func TestOmittedFunctionTypesAreAddedToTheScript(t *testing.T) {
 		if want == "" {
 			want = text
 		}
-		if got := string(Typed([]byte(text), modules)); got != want {
+		if got := string(Parse(nil, []byte(text)).Typed(modules).Text()); got != want {
 			t.Errorf("%s\nbecomes %s\nwant    %s", text, got, want)
 		}
 	}
-	if got := strings.Join(ModulePaths([]byte("CREATE FUNCTION f LANGUAGE WASM AS 'a/b.wasm#f'; CREATE FUNCTION g LANGUAGE WASM AS 'c#f'; SELECT f(1)")), " "); got != "a/b.wasm" {
+	if got := strings.Join(Parse(nil, []byte("CREATE FUNCTION f LANGUAGE WASM AS 'a/b.wasm#f'; CREATE FUNCTION g LANGUAGE WASM AS 'c#f'; SELECT f(1)")).ModulePaths(), " "); got != "a/b.wasm" {
 		t.Errorf("the text has the modules %q", got)
 	}
 }

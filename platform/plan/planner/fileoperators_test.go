@@ -19,7 +19,7 @@ operators:
 sinks: {out: {topic: out, input: j, format: json}}
 `
 	declared, want := []string{"project", "aggregate", "join"}, []string{"calc", "group", "equijoin"}
-	f, problems := frontend.Parse([]byte(text), nil)
+	f, problems := frontend.Parse(nil, []byte(text)).Pipeline()
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/plan/sql/budget"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
@@ -64,11 +65,11 @@ func TestANestedCastEqualsTheCastOfItsElements(t *testing.T) {
 }
 
 func TestASinkIsGivenItsPaddedKeyColumns(t *testing.T) {
-	script, problems, err := sqlfile.Compile(budget.New(t.Context(), nil), sqlfile.Request{Name: "p", SQL: `
+	script, problems, err := sqlfile.Compile(budget.New(t.Context(), nil), sqlfile.Request{Name: "p", SQL: syntax.Parse(nil, `
 CREATE TABLE t (code STRING COMMENT 'database type: char(3)', s STRING) WITH ('connector' = 'postgres', 'url' = 'postgres://u@db/shop', 'table' = 't');
 CREATE TABLE o (copied STRING, declared CHAR(3), computed STRING, PRIMARY KEY (copied, declared, computed) NOT ENFORCED)
 WITH ('connector' = 'postgres', 'url' = 'postgres://u@db/shop', 'table' = 'o');
-INSERT INTO o SELECT code, s, CONCAT(s, code) FROM t`})
+INSERT INTO o SELECT code, s, CONCAT(s, code) FROM t`)})
 	if err != nil || len(problems) > 0 {
 		t.Fatal(problems, err)
 	}

@@ -54,8 +54,8 @@ var pieces = 0
 // wrapLocal is the worker's option of that name; nil leaves channels between tasks as they are.
 var wrapLocal func(runtime.Sender, *schema.Schema) runtime.Sender
 
-// topics is the catalog with which scripts are compiled.
-var topics sqlfile.Topics
+// respelled rewrites the query of each script that is run. It is usually nil.
+var respelled *respelling
 
 // clock provides the processing time.
 var clock = time.Now
@@ -301,7 +301,7 @@ func run(t testing.TB, sql string) (*result, error) {
 
 func runInto(t testing.TB, sql string, out *result) (*result, error) {
 	t.Helper()
-	script, problems := sqlfile.Parse("test", sql, topics)
+	script, problems := respelled.compile(sql)
 	if len(problems) > 0 {
 		return nil, problems[0]
 	}

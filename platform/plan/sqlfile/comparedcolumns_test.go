@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 func TestACDCSourceIsGivenTheComparedColumns(t *testing.T) {
@@ -23,7 +24,7 @@ CREATE MATERIALIZED VIEW v AS `
 		{sql: "SELECT MAX(plain) FROM t GROUP BY ci", stored: true, want: `{"ci":{"type":"citext"}}`},
 		{sql: "SELECT a.id FROM t a JOIN (SELECT COALESCE(ci, 'a') AS c FROM t) b ON a.ci = b.c", want: `{"ci":{"type":"citext"}}`},
 	} {
-		request := Request{Name: "p", SQL: table + c.sql}
+		request := Request{Name: "p", SQL: syntax.Parse(nil, table+c.sql)}
 		if c.stored {
 			request.Defaults = map[string]string{pipelinespec.CheckCollationsDefault: "false"}
 		}

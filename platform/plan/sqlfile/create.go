@@ -45,16 +45,16 @@ func (r *reader) createAs(s *syntax.CreateTable) *syntax.Error {
 	for _, c := range query.DistinctNames(rows.Visible()) {
 		columns = append(columns, "`"+strings.ReplaceAll(c.Name, "`", "``")+"` "+c.Type.String())
 	}
-	parsed, errs := syntax.Parse("CREATE TABLE t (" + strings.Join(columns, ", ") + ")")
-	if len(errs) > 0 {
-		return refuse(s.Query, "add an explicit CAST", "the query returns a column whose type cannot be stored in a table: %s", errs[0].Message)
+	parsed := syntax.Parse(nil, "CREATE TABLE t ("+strings.Join(columns, ", ")+")")
+	if len(parsed.Errors) > 0 {
+		return refuse(s.Query, "add an explicit CAST", "the query returns a column whose type cannot be stored in a table: %s", parsed.Errors[0].Message)
 	}
 	made := *s
 	made.Query, made.Columns = nil, nil
 	into := &syntax.Insert{Into: s.Name, Query: s.Query}
 	into.Span = s.At()
 	added := slices.Clone(s.Columns)
-	for _, c := range parsed[0].(*syntax.CreateTable).Columns {
+	for _, c := range parsed.Statements[0].(*syntax.CreateTable).Columns {
 		c.Span, c.Name.Span = s.Query.At(), s.Query.At()
 		if at := slices.IndexFunc(added, func(own syntax.ColumnDefinition) bool { return own.Name.Text == c.Name.Text }); at >= 0 {
 			c = added[at]

@@ -25,25 +25,25 @@ func isUnknown(native string) bool { return native == unknownType || native == m
 
 // WithCollations records in their comments how a database or a materialized view compares the declared string columns of the
 // tables that a script reads. In a script with a local time zone, it also marks the TIMESTAMP columns that store instants, and
-// the TIMESTAMP_LTZ columns that do not. Line numbers do not change.
+// the TIMESTAMP_LTZ columns that do not. It returns the new text, with the same line numbers.
 //
 // previous is the stored script whose state the script continues, or empty. Its keys depend on the collations that it has
 // recorded, so a column that had none gets none.
-func WithCollations(sql, previous string, describe Describer) string {
-	return withNativeTypes(sql, previous, describe, true)
+func WithCollations(script *syntax.Script, previous []syntax.Statement, describe Describer) string {
+	return withNativeTypes(script, previous, describe, true)
 }
 
 // WithSourceCollations is WithCollations for a local run, which writes to no database.
-func WithSourceCollations(sql string, describe Describer) string {
-	return withNativeTypes(sql, "", describe, false)
+func WithSourceCollations(script *syntax.Script, describe Describer) string {
+	return withNativeTypes(script, nil, describe, false)
 }
 
-func withNativeTypes(sql, previous string, describe Describer, writes bool) string {
-	statements, errs := syntax.Parse(sql)
+func withNativeTypes(script *syntax.Script, previous []syntax.Statement, describe Describer, writes bool) string {
+	sql, statements := script.Text, script.Statements
 	in := &inference{describe: describe, described: map[string]description{}}
 	read, lent, written := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, s := range statements {
-		if c, ok := s.(*syntax.Catalog); len(errs) > 0 || ok && in.catalogs.add(c) != nil {
+		if c, ok := s.(*syntax.Catalog); len(script.Errors) > 0 || ok && in.catalogs.add(c) != nil {
 			return sql // the errors are reported when the script is compiled
 		}
 		if t, ok := s.(*syntax.CreateTable); ok && t.Like != nil {
@@ -97,9 +97,8 @@ func withNativeTypes(sql, previous string, describe Describer, writes bool) stri
 }
 
 // storedTypes returns the native type of each column of a stored script, which is empty for most.
-func storedTypes(script string) map[tableColumn]string {
+func storedTypes(statements []syntax.Statement) map[tableColumn]string {
 	types := map[tableColumn]string{}
-	statements, _ := syntax.Parse(script) // it was accepted before
 	for _, s := range statements {
 		if t, ok := s.(*syntax.CreateTable); ok {
 			for _, c := range t.Columns {

@@ -8,6 +8,37 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
+// withOwnEmbeddedQueries returns statements with copies of the nodes that resolveDialect changes.
+func withOwnEmbeddedQueries(statements []syntax.Statement) []syntax.Statement {
+	out := make([]syntax.Statement, len(statements))
+	for i, s := range statements {
+		out[i] = withOwnEmbeddedQuery(s)
+	}
+	return out
+}
+
+func withOwnEmbeddedQuery(statement syntax.Statement) syntax.Statement {
+	switch s := statement.(type) {
+	case *syntax.Insert:
+		if s.Query.Embedded != nil {
+			own := *s
+			own.Query = new(*s.Query)
+			return &own
+		}
+	case *syntax.CreateView:
+		if s.Query.Embedded != nil {
+			own := *s
+			own.Query = new(*s.Query)
+			return &own
+		}
+	case *syntax.Explain:
+		own := *s
+		own.What = withOwnEmbeddedQuery(s.What)
+		return &own
+	}
+	return statement
+}
+
 // resolveDialect gives PostgreSQL's meaning to the query of a statement, if that query is in PostgreSQL's dialect.
 func (r *reader) resolveDialect(s syntax.Statement) *syntax.Error {
 	switch s := s.(type) {

@@ -24,7 +24,7 @@ type columnCopy struct {
 
 // textColumns returns the columns to infer as STRING. Columns of the previous script keep their SQL types, because a change
 // would invalidate state.
-func (in *inference) textColumns(statements []syntax.Statement, previous string) map[tableColumn]bool {
+func (in *inference) textColumns(statements, previous []syntax.Statement) map[tableColumn]bool {
 	if len(in.catalogs) == 0 {
 		return nil
 	}
@@ -60,9 +60,8 @@ func (in *inference) textColumns(statements []syntax.Statement, previous string)
 }
 
 // typedColumns returns the columns that a stored script does not copy as text.
-func typedColumns(script string) map[tableColumn]bool {
+func typedColumns(statements []syntax.Statement) map[tableColumn]bool {
 	typed := map[tableColumn]bool{}
-	statements, _ := syntax.Parse(script) // it was accepted before
 	for _, s := range statements {
 		if t, ok := s.(*syntax.CreateTable); ok {
 			for _, c := range t.Columns {

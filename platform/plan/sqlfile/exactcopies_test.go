@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -15,7 +16,7 @@ import (
 func inferCopy(t *testing.T, sql, previous string, exactAsText ...string) string {
 	t.Helper()
 	const catalogs = "CREATE CATALOG p WITH ('type' = 'postgres', 'url' = 'postgres://me@db/shop'); CREATE CATALOG m WITH ('type' = 'mysql', 'url' = 'mysql://me@db/shop');"
-	inferred, problems := sqlfile.InferAfter(catalogs+sql, previous, false, func(string, json.RawMessage) (connector.Description, error) {
+	inferred, problems := sqlfile.InferAfter(syntax.Parse(nil, catalogs+sql), syntax.Parse(nil, previous).Statements, false, func(string, json.RawMessage) (connector.Description, error) {
 		return connector.Description{Columns: schema.MustParse("id:int32,n:decimal(38,18)?,d:date32?"), Key: []string{"id"}, ExactAsText: exactAsText}, nil
 	})
 	if len(problems) == 0 {

@@ -230,7 +230,7 @@ func (r *reader) checkKeyOption(t *table) {
 	if t.definition == nil || len(t.Key)+len(t.keyOnly()) > 0 || slices.ContainsFunc(r.outputs, func(o output) bool { return o.into == t }) {
 		return
 	}
-	persistent := strings.Index(r.text, PersistentHeading) // other scripts can write the tables that follow
+	persistent := strings.Index(r.source.Text, PersistentHeading) // other scripts can write the tables that follow
 	for _, o := range t.definition.Options {
 		if o.Key == "key" && (persistent < 0 || o.From < persistent) {
 			r.rejectInexact(o, "the key option does not apply when table "+t.Name+" is read, so every record would be a separate row",

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -48,7 +49,7 @@ func measurePlanning(t *testing.T, sql string) (cost planningCost) {
 	var before, after runtime.MemStats
 	meter := budget.New(t.Context(), memory.NewRoot(memory.Budget(1<<30)))
 	runtime.ReadMemStats(&before)
-	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{Name: "test", SQL: sql})
+	script, problems, err := sqlfile.Compile(meter, sqlfile.Request{Name: "test", SQL: syntax.Parse(nil, sql)})
 	if _, cost.outOfMemory = errors.AsType[*memory.LimitError](err); cost.outOfMemory {
 		problems = []pipelinespec.Problem{{Message: err.Error()}}
 	} else if err != nil {
@@ -162,7 +163,7 @@ func TestPlanningStopsWhenItsContextIsDone(t *testing.T) {
 	for _, n := range []int{1, 50, 100} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		catalog := &cancelingTopics{n: n, cancel: func() { cancel(left) }}
-		_, problems, err := sqlfile.Compile(budget.New(ctx, nil), sqlfile.Request{SQL: series(100, "SELECT a FROM t#", " UNION ALL "), Topics: catalog})
+		_, problems, err := sqlfile.Compile(budget.New(ctx, nil), sqlfile.Request{SQL: syntax.Parse(nil, series(100, "SELECT a FROM t#", " UNION ALL ")), Topics: catalog})
 		if !errors.Is(err, left) || len(problems) > 0 || catalog.lookups != n {
 			t.Errorf("canceled at table %d: got %v and %v after %d tables", n, err, problems, catalog.lookups)
 		}
@@ -173,7 +174,7 @@ func TestPlanningIsChargedToTheMemoryBudget(t *testing.T) {
 	const limit = 8 << 20
 	compile := func(columns int) error {
 		sql := growthTable + nest(50, "SELECT * FROM ($)", "SELECT "+series(columns, "a AS c#", ", ")+" FROM t")
-		_, _, err := sqlfile.Compile(budget.New(t.Context(), memory.NewRoot(limit)), sqlfile.Request{SQL: sql})
+		_, _, err := sqlfile.Compile(budget.New(t.Context(), memory.NewRoot(limit)), sqlfile.Request{SQL: syntax.Parse(nil, sql)})
 		return err
 	}
 	if err := compile(50); err != nil {

@@ -27,25 +27,24 @@ type Describer func(connector string, options json.RawMessage) (connector.Descri
 // inferredHeading introduces the definitions that Infer appends.
 const inferredHeading = "\n;\n-- Inferred definitions of the catalog tables that this script uses:\n"
 
-// Infer makes a script independent of external systems. It inserts the columns of the tables that are defined without
-// any, and appends a definition for each table of a catalog that has none. Line numbers do not change.
-func Infer(sql string, describe Describer) (string, []pipelinespec.Problem) {
-	return InferAfter(sql, "", true, describe)
+// Infer returns a text for a script that is independent of external systems. It inserts the columns of the tables that are
+// defined without any, and appends a definition for each table of a catalog that has none. Line numbers do not change.
+func Infer(script *syntax.Script, describe Describer) (string, []pipelinespec.Problem) {
+	return InferAfter(script, nil, true, describe)
 }
 
 // InferAfter is like Infer for a script that continues the state of a stored script. With rebuilds, its keys can change.
-func InferAfter(sql, previous string, rebuilds bool, describe Describer) (string, []pipelinespec.Problem) {
-	statements, errs := syntax.Parse(sql)
-	if len(errs) > 0 {
-		return sql, nil // they are reported when the script is compiled
+func InferAfter(script *syntax.Script, previous []syntax.Statement, rebuilds bool, describe Describer) (string, []pipelinespec.Problem) {
+	if len(script.Errors) > 0 {
+		return script.Text, nil // they are reported when the script is compiled
 	}
 	in := &inference{describe: describe, described: map[string]description{}, partial: map[string]*syntax.Insert{}, written: map[string]bool{}, stored: sampledTables(previous)}
 	if !rebuilds {
 		in.keyedBy = storedTypes(previous)
 	}
-	out, err := in.complete(sql, previous, statements)
+	out, err := in.complete(script.Text, script.Statements, previous)
 	if err != nil {
-		r := &reader{text: sql}
+		r := &reader{source: script}
 		r.problem(err)
 		return "", r.problems
 	}
@@ -82,7 +81,7 @@ func (in *inference) describeOnce(kind string, options json.RawMessage) (connect
 	return d.Description, d.err
 }
 
-func (in *inference) complete(sql, previous string, statements []syntax.Statement) (string, *syntax.Error) {
+func (in *inference) complete(sql string, statements, previous []syntax.Statement) (string, *syntax.Error) {
 	used, defined := map[string]bool{}, map[string]bool{}
 	for _, s := range statements {
 		if c, ok := s.(*syntax.Catalog); ok {

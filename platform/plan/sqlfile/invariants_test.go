@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/plantest"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
@@ -13,7 +14,7 @@ func TestCasesKeepTheInvariantsOfPlanning(t *testing.T) {
 	for _, c := range allCases(t) {
 		for _, mode := range c.plannedModes(t) {
 			var checker plantest.Checker
-			script, problems, err := sqlfile.Compile(nil, sqlfile.Request{Name: "test", SQL: c.script(t, mode, 2), Observer: checker.Observer()})
+			script, problems, err := sqlfile.Compile(nil, sqlfile.Request{Name: "test", SQL: syntax.Parse(nil, c.script(t, mode, 2)), Observer: checker.Observer()})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -18,8 +18,9 @@ const configFactor = 16
 
 // Request is a script to compile.
 type Request struct {
-	Name, SQL string
-	Topics    Topics
+	Name   string
+	SQL    *syntax.Script
+	Topics Topics
 	// Once makes batch mode the default, as in ParseOnce.
 	Once bool
 	// Defaults replaces the defaults of some options, as in jobgraph.Graph.
@@ -34,18 +35,21 @@ type Observer struct {
 	Lowered func(r *query.Relation, operator string, names map[string]string)
 }
 
-// Compile is like Parse, but reports its work to a meter. It returns an error if the meter's context is done or its memory is
-// exhausted. A script that exceeds a fixed limit has a problem instead.
+// Compile compiles a parsed script, which it does not change, and reports its work to a meter. It returns an error if the meter's
+// context is done or its memory is exhausted. A script that exceeds a fixed limit has a problem instead.
 func Compile(meter *budget.Meter, r Request) (*Script, []pipelinespec.Problem, error) {
-	return parseMetered(meter, r.Name, r.SQL, r.Topics, withDefaults(r.Defaults, options{once: r.Once, asks: r.Once, observer: r.Observer}))
+	return compile(meter, r.Name, r.SQL, r.Topics, withDefaults(r.Defaults, options{once: r.Once, asks: r.Once, observer: r.Observer}))
 }
 
-func parseMetered(meter *budget.Meter, name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem, error) {
+func compile(meter *budget.Meter, name string, source *syntax.Script, topics Topics, o options) (*Script, []pipelinespec.Problem, error) {
+	if source.Stopped != nil {
+		return nil, nil, source.Stopped
+	}
 	var stopped error
 	discard := meter.Scope()
 	r := compileSharingCalls(func(s *query.Sharing) *reader {
 		discard()
-		r := newReader(name, sql, topics, o)
+		r := newReader(name, source, topics, o)
 		r.meter, r.sharing = meter, s
 		if stopped = budget.Run(r.compile); stopped != nil {
 			problem := &syntax.Error{Span: r.current, Message: stopped.Error()}

@@ -48,8 +48,7 @@ func createsTable(t *syntax.CreateTable) bool {
 // appliesLocalZone reports whether a TIMESTAMP is a local time that differs from UTC. The time zone of a PostgreSQL client does
 // not apply to it.
 func (r *reader) appliesLocalZone() bool {
-	adHoc, ok := r.topics.(AdHocCatalog)
-	return !timezone.IsUTC(r.zone()) && (!ok || adHoc.Parsed() == nil)
+	return !timezone.IsUTC(r.zone()) && r.source.Parsed == nil
 }
 
 // checkLocalTimestamps rejects the columns of a table whose times would be shifted by the offset of the script's time zone.

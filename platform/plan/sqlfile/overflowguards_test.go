@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
@@ -22,7 +23,7 @@ func TestAPipelineThatKeepsWrappingIntegersRejectsOverflows(t *testing.T) {
 		"measure":       {timed, "SELECT m FROM t MATCH_RECOGNIZE (PARTITION BY id ORDER BY s MEASURES A.n * A.n AS m PATTERN (A) DEFINE A AS A.n > 0)"},
 		"event time":    {"id INT, n INT, s STRING, ts AS TO_TIMESTAMP_LTZ(n * 1000, 3), WATERMARK FOR ts AS ts", "SELECT id FROM t"},
 	} {
-		request := sqlfile.Request{SQL: csvTable(t, "t", c.columns, lines...) + c.query, Name: "test", Defaults: map[string]string{pipelinespec.StrictOption: "false"}}
+		request := sqlfile.Request{SQL: syntax.Parse(nil, csvTable(t, "t", c.columns, lines...)+c.query), Name: "test", Defaults: map[string]string{pipelinespec.StrictOption: "false"}}
 		script, problems, err := sqlfile.Compile(budget.New(context.Background(), nil), request)
 		if err != nil || len(problems) > 0 {
 			t.Fatal(name, problems, err)
@@ -49,7 +50,7 @@ func TestAPipelineThatKeepsWrappingIntegersStopsAtAnOverflowInAChangelog(t *test
 		"ordinary error": {plain, "SELECT a.id FROM t a JOIN t b ON a.id = b.id AND a.id / (2 - b.id) + b.id > 0", false},
 	} {
 		ddl := jsonTable(t, c.columns, "debezium-json", `{"op":"c","after":{"id":1,"n":1}}`, `{"op":"c","after":{"id":2,"n":2147483647}}`)
-		request := sqlfile.Request{SQL: ddl + c.query, Name: "test", Defaults: map[string]string{pipelinespec.StrictOption: "false"}}
+		request := sqlfile.Request{SQL: syntax.Parse(nil, ddl+c.query), Name: "test", Defaults: map[string]string{pipelinespec.StrictOption: "false"}}
 		script, problems, err := sqlfile.Compile(budget.New(context.Background(), nil), request)
 		if err != nil || len(problems) > 0 {
 			t.Fatal(name, problems, err)

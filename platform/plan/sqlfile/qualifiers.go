@@ -28,7 +28,7 @@ func (r *reader) checkQualifiers() {
 	} else if !r.options.asks {
 		return
 	}
-	if err := syntax.CheckQualifiers(r.text, namespaces); err != nil {
+	if err := r.source.CheckQualifiers(namespaces); err != nil {
 		r.problem(err)
 	}
 }

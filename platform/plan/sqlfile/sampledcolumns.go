@@ -33,12 +33,8 @@ func (in *inference) canSample(t *syntax.CreateTable) bool {
 }
 
 // sampledTables returns the tables of a stored script that have sampled columns, by name.
-func sampledTables(script string) map[string]*syntax.CreateTable {
-	if !strings.Contains(script, sampledComment) {
-		return nil
-	}
+func sampledTables(statements []syntax.Statement) map[string]*syntax.CreateTable {
 	tables := map[string]*syntax.CreateTable{}
-	statements, _ := syntax.Parse(script) // it was accepted before
 	for _, s := range statements {
 		if t, ok := s.(*syntax.CreateTable); ok && slices.ContainsFunc(t.Columns, isSampled) {
 			tables[last(t.Name)] = t

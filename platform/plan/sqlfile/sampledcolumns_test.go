@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format/jsonsample"
@@ -29,7 +30,7 @@ func TestSampledColumnsSurviveOtherSamples(t *testing.T) {
 		{"two", `{"a":0.5}`, "(a DOUBLE)"},
 	} {
 		sql := "CREATE TABLE t WITH ('connector' = 'topic', 'format' = 'json', 'topic' = '" + step.topic + "'); SELECT * FROM t"
-		inferred, problems := sqlfile.InferAfter(sql, stored, false, sampleOf(step.record))
+		inferred, problems := sqlfile.InferAfter(syntax.Parse(nil, sql), syntax.Parse(nil, stored).Statements, false, sampleOf(step.record))
 		script, more := sqlfile.Parse("test", inferred, nil)
 		if len(problems)+len(more) > 0 {
 			t.Fatal(step, problems, more)
@@ -42,7 +43,7 @@ func TestSampledColumnsSurviveOtherSamples(t *testing.T) {
 }
 
 func TestTheSchemaOfAnAppendedTableIsReportedAtItsUse(t *testing.T) {
-	sql, _ := sqlfile.Infer("\nSELECT * FROM t;\n\n"+sqlfile.TopicTable("t"), sampleOf(`{"a":1}`))
+	sql, _ := sqlfile.Infer(syntax.Parse(nil, "\nSELECT * FROM t;\n\n"+sqlfile.TopicTable("t")), sampleOf(`{"a":1}`))
 	script, problems := sqlfile.Parse("test", sql, nil)
 	if len(problems) > 0 {
 		t.Fatal(problems)
@@ -58,7 +59,7 @@ func TestSinksAndTablesOfMetadataAreNotSampled(t *testing.T) {
 		"CREATE TABLE t" + with + "INSERT INTO t VALUES (1)",
 		"CREATE TABLE t (at TIMESTAMP_LTZ(3) METADATA FROM 'timestamp')" + with + "SELECT * FROM t",
 	} {
-		if got, problems := sqlfile.Infer(sql, sampleOf(`{"a":1}`)); got != sql {
+		if got, problems := sqlfile.Infer(syntax.Parse(nil, sql), sampleOf(`{"a":1}`)); got != sql {
 			t.Errorf("got %s and %v, want %s", got, problems, sql)
 		}
 	}
@@ -71,7 +72,7 @@ func FuzzSampledFieldNamesStayIdentifiers(f *testing.F) {
 	f.Fuzz(func(t *testing.T, name string) {
 		name = string([]rune(name)) // JSON replaces invalid UTF-8 in the same way
 		record, _ := json.Marshal(map[string]int{name: 1})
-		sql, _ := sqlfile.Infer(sqlfile.TopicTable("t")+"; SELECT * FROM t", sampleOf(string(record)))
+		sql, _ := sqlfile.Infer(syntax.Parse(nil, sqlfile.TopicTable("t")+"; SELECT * FROM t"), sampleOf(string(record)))
 		script, problems := sqlfile.Parse("test", sql, nil)
 		if name == "a" && len(problems) > 0 { // other names can be rejected
 			t.Fatal(problems)

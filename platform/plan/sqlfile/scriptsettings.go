@@ -46,14 +46,12 @@ func (r *reader) checkScriptSettings(statements []syntax.Statement) {
 }
 
 // PipelineName returns the name that a script sets, without compiling the script.
-func PipelineName(sql string) string {
-	statements, _ := syntax.Parse(sql) // errors are reported when the script is compiled
+func PipelineName(statements []syntax.Statement) string {
 	return pipelineName(lastSetting(statements, "pipeline.name"))
 }
 
 // Settings returns a pipeline with the settings of a script, but without its queries. It ignores invalid statements.
-func Settings(sql string, defaults map[string]string) *pipelinespec.Pipeline {
-	statements, _ := syntax.Parse(sql)
+func Settings(statements []syntax.Statement, defaults map[string]string) *pipelinespec.Pipeline {
 	o := withDefaults(defaults, options{})
 	for _, s := range statements {
 		if set, ok := s.(*syntax.Set); ok {

@@ -2,6 +2,7 @@ package sqlfile_test
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"reflect"
@@ -11,34 +12,30 @@ import (
 
 	"github.com/weirstream/weir/platform/base/testseed"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// respelling is a catalog without topics that rewrites the query of a script into an equivalent one.
+// respelling rewrites the query of a script into an equivalent one.
 type respelling struct {
-	script  string
 	rewrite func(*syntax.Query) bool
 	changed bool
 }
 
-func (*respelling) Columns(string) ([]query.Field, bool, error) { return nil, false, nil }
-func (*respelling) Names() []string                             { return nil }
-
-var _ sqlfile.AdHocCatalog = (*respelling)(nil)
-
-func (r *respelling) Parsed() *syntax.Parsed {
-	statements, _ := syntax.Parse(r.script) // the original has been planned
-	for _, s := range statements {
-		if show, ok := s.(*syntax.Show); ok {
+// compile compiles a script with its query rewritten, or as it is if r is nil.
+func (r *respelling) compile(sql string) (*sqlfile.Script, []pipelinespec.Problem) {
+	parsed := syntax.Parse(nil, sql)
+	for _, s := range parsed.Statements {
+		if show, ok := s.(*syntax.Show); ok && r != nil {
 			r.changed = r.rewrite(show.Query)
-			return &syntax.Parsed{Statement: show}
 		}
 	}
-	return nil
+	script, problems, _ := sqlfile.Compile(budget.New(context.Background(), nil), sqlfile.Request{Name: "test", SQL: parsed}) // nothing can stop this meter
+	return script, problems
 }
 
 // spellings modify a query without changing its meaning, and report whether they did.
@@ -69,8 +66,8 @@ func TestEquivalentSpellings(t *testing.T) {
 				if i%testseed.Size(4, 1) != 0 && rewritten[name] >= minRewritten { // rare spellings are tried on every case
 					continue
 				}
-				dialect := &respelling{script: c.script(t, mode, 1), rewrite: rewrite}
-				graph, err := jobGraph(dialect.script, dialect)
+				dialect := &respelling{rewrite: rewrite}
+				graph, err := jobGraph(c.script(t, mode, 1), dialect)
 				if !dialect.changed {
 					continue
 				}
@@ -85,11 +82,11 @@ func TestEquivalentSpellings(t *testing.T) {
 				if reflect.DeepEqual(graph, original) {
 					continue // TestCases runs this job
 				}
-				topics = dialect
+				respelled = dialect
 				if why := check(t, &c, mode, 1); why != "" {
 					t.Errorf("%s, %s, %s: %s", c.name, mode, name, why)
 				}
-				topics = nil
+				respelled = nil
 			}
 		}
 	}
@@ -100,8 +97,8 @@ func TestEquivalentSpellings(t *testing.T) {
 	}
 }
 
-func jobGraph(sql string, topics sqlfile.Topics) (*jobgraph.Graph, error) {
-	script, problems := sqlfile.Parse("test", sql, topics)
+func jobGraph(sql string, spelling *respelling) (*jobgraph.Graph, error) {
+	script, problems := spelling.compile(sql)
 	if len(problems) > 0 {
 		return nil, problems[0]
 	}

@@ -50,12 +50,6 @@ type StateCatalog interface {
 // Listed is a Topics that reports which of its Names are views.
 type Listed interface{ Views() []string }
 
-// AdHocCatalog is the Topics of an ad hoc query on a server.
-type AdHocCatalog interface {
-	// Parsed returns the statement in another dialect whose Script is being compiled, or nil for an ordinary script.
-	Parsed() *syntax.Parsed
-}
-
 // Script is a compiled SQL script.
 type Script struct {
 	File *pipelinespec.Pipeline
@@ -89,7 +83,7 @@ type Script struct {
 	Notes []string
 }
 
-// Parse compiles statements. It returns either a script or problems.
+// Parse parses and compiles statements. It returns either a script or problems.
 func Parse(name, sql string, topics Topics) (*Script, []pipelinespec.Problem) {
 	return parse(name, sql, topics, withDefaults(nil, options{}))
 }
@@ -101,24 +95,23 @@ func ParseOnce(name, sql string, topics Topics) (*Script, []pipelinespec.Problem
 }
 
 func parse(name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem) {
-	script, problems, _ := parseMetered(budget.New(context.Background(), nil), name, sql, topics, o) // nothing can stop this meter
+	script, problems, _ := compile(budget.New(context.Background(), nil), name, syntax.Parse(nil, sql), topics, o) // nothing can stop this meter
 	return script, problems
 }
 
-func newReader(name, sql string, topics Topics, o options) *reader {
-	return &reader{text: sql, options: o, tables: map[string]*table{}, views: map[string]*syntax.CreateView{}, functions: map[string]*query.Function{}, topics: topics, fileRows: map[*table]float64{}, script: &Script{File: &pipelinespec.Pipeline{Name: text(name)}}}
+func newReader(name string, source *syntax.Script, topics Topics, o options) *reader {
+	return &reader{source: source, options: o, tables: map[string]*table{}, views: map[string]*syntax.CreateView{}, functions: map[string]*query.Function{}, topics: topics, fileRows: map[*table]float64{}, script: &Script{File: &pipelinespec.Pipeline{Name: text(name)}}}
 }
 
 func (r *reader) compile() {
-	statements, errs := syntax.ParseMetered(r.text, r.meter)
-	for _, e := range errs {
+	r.source.Charge(r.meter)
+	for _, e := range r.source.Errors {
 		r.problem(e)
 	}
-	if adHoc, ok := r.topics.(AdHocCatalog); ok && adHoc.Parsed() != nil {
-		adHoc.Parsed().Substitute(statements, r.meter) // its dialect checks the qualifiers
-	} else {
+	if r.source.Parsed == nil { // otherwise its dialect has checked them
 		r.checkQualifiers()
 	}
+	statements := withOwnEmbeddedQueries(r.source.Statements)
 	r.checkScriptSettings(statements)
 	r.foresee(statements)
 	for _, s := range statements {
@@ -131,7 +124,7 @@ func (r *reader) compile() {
 
 // reader processes the statements of a script.
 type reader struct {
-	text       string
+	source     *syntax.Script
 	topics     Topics
 	tables     map[string]*table
 	gone       []*table // tables that no longer have a name
@@ -187,7 +180,7 @@ func (r *reader) problem(e *syntax.Error) {
 }
 
 // pos returns the position at which a span starts. Columns count characters.
-func (r *reader) pos(at syntax.Span) pipelinespec.Pos { return Position(r.text, at) }
+func (r *reader) pos(at syntax.Span) pipelinespec.Pos { return Position(r.source.Text, at) }
 
 // Position returns the line and column at which a span of a script starts.
 func Position(text string, at syntax.Span) pipelinespec.Pos {

@@ -68,11 +68,11 @@ func (counts routeCounts) add(t *testing.T, w planner.World, name string, text [
 }
 
 // compile also accepts a script with a SELECT, which most recorded ones are.
-func compile(meter *budget.Meter, text []byte, defaults map[string]string) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
-	if !frontend.IsSQL(text) {
-		return frontend.ParseMetered(meter, text, defaults)
+func compile(source *frontend.Script, meter *budget.Meter, defaults map[string]string) (*pipelinespec.Pipeline, []pipelinespec.Problem, error) {
+	if !source.IsSQL() {
+		return source.Compile(meter, defaults)
 	}
-	script, problems, err := sqlfile.Compile(budget.New(context.Background(), nil), sqlfile.Request{Name: "test", SQL: string(text), Defaults: defaults})
+	script, problems, err := sqlfile.Compile(budget.New(context.Background(), nil), sqlfile.Request{Name: "test", SQL: source.SQL, Defaults: defaults})
 	if len(problems) > 0 || err != nil {
 		return nil, problems, err
 	}

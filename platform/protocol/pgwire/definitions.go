@@ -34,7 +34,7 @@ func (c *session) definition(s *dialect.Statement) (*meaning, error) {
 	if bad != nil {
 		return nil, refusalAt(syntaxError, bad, s.Offset)
 	}
-	list := frontend.Definitions(t.Text)
+	list := frontend.ParseSQL(nil, t.Text).Definitions()
 	if len(list) != 1 {
 		return nil, unsupported
 	}

@@ -119,8 +119,10 @@ func (c *session) errorOf(err error, asked *meaning, text string) *pgproto3.Erro
 		for _, more := range bad.Problems[1:] {
 			out.Detail += fmt.Sprintln(more.Message)
 		}
-		if at, ok := query.StatementOffset(first.Pos); ok && asked != nil && asked.query != nil {
-			out.Position, out.Code = position(text, asked.about.statement.Offset+at), asked.about.undefined(at)
+		if asked != nil && asked.query != nil {
+			if at, ok := asked.query.Offset(first.Pos); ok {
+				out.Position, out.Code = position(text, asked.about.statement.Offset+at), asked.about.undefined(at)
+			}
 		}
 	}
 	return out

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"connectrpc.com/connect"
 
@@ -69,10 +70,16 @@ func ForwardDefinitions(ctx context.Context, leader weirv1connect.QueryServiceCl
 	return nil, problem.Refuse(forwardedCodes[failure.Code()], "%s", failure.Message())
 }
 
+// onlyDefines reports whether a script only changes persistent objects. It does not parse a plain query, which can be a lookup.
+func onlyDefines(sql string) bool {
+	first, _, _ := strings.Cut(sql, " ")
+	return !strings.EqualFold(first, "SELECT") && frontend.ParseSQL(nil, sql).Definitions() != nil
+}
+
 // runScript runs a query, or runs definitions and returns a row for each. QueryService.Run never runs definitions, because
 // the shell and the console call it with the local statements of a session and with unfinished input.
 func (h *httpAPI) runScript(ctx context.Context, c *call, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
-	if h.Tables == nil || r.GetFollow() || frontend.Definitions(r.GetSql()) == nil {
+	if h.Tables == nil || r.GetFollow() || !onlyDefines(r.GetSql()) {
 		return h.Queries.KeepNonFinite().Run(ctx, r, send)
 	}
 	result, err := AuditedDefinitions{h.Tables, h.Audit, c.Header}.Define(ctx, c.RemoteAddr, &weirv1.DefineTablesRequest{Namespace: r.GetNamespace(), Sql: r.GetSql()})

@@ -65,7 +65,7 @@ func (w archivedWorld) choose(graph, text []byte) (migrate.Choice, error) {
 	if err != nil || !migrate.IsFormer(g) {
 		return migrate.Choice{Route: "none"}, err
 	}
-	return deploy.Preview{World: w, Namespace: w.pipeline.Namespace, Graph: g, ModuleName: w.moduleName}.Choose(migrate.Text(text), frontend.ParseMetered)
+	return deploy.Preview{World: w, Namespace: w.pipeline.Namespace, Graph: g, ModuleName: w.moduleName}.Choose(migrate.Text(text), (*frontend.Script).Compile)
 }
 
 func (w archivedWorld) moduleName(digest string) string {

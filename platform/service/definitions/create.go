@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -69,7 +70,7 @@ func (x *execution) createPipeline(ctx context.Context, d *frontend.Definition) 
 	if named, ok := d.Statement.(*syntax.CreatePipeline); ok {
 		at = named.Insert.At()
 	} else {
-		name = x.insertName(name, x.sql[at.From:at.To])
+		name = x.insertName(name, x.input.SQL.Text[at.From:at.To])
 	}
 	if err := checkName(d, name); err != nil {
 		return err
@@ -81,7 +82,7 @@ func (x *execution) createPipeline(ctx context.Context, d *frontend.Definition) 
 	case exists && d.Verb == "INSERT" && !pipelines.Runs(p):
 		return reject(d.Statement, "to insert the rows again, name a new pipeline with CREATE PIPELINE name AS INSERT …", "pipeline %s has already run this statement, and is %s", name, p.Shown())
 	}
-	s, err := x.scriptOf(d, name, x.sql[at.From:at.To], at.To-at.From)
+	s, err := x.scriptOf(d, name, x.input.SQL.Text[at.From:at.To], at.To-at.From)
 	if err != nil {
 		return err
 	}
@@ -120,7 +121,7 @@ func (x *execution) insertName(table, statement string) string {
 	name = strings.ReplaceAll(withDigest(name, statement), "-", "_") // it requires no quotes
 	for _, l := range x.locals {
 		if set, ok := l.Statement.(*syntax.Set); ok && set.Option.Key == nameSetting {
-			name = frontend.ScriptName([]byte(l.text))
+			name = sqlfile.PipelineName([]syntax.Statement{set})
 		}
 	}
 	return name

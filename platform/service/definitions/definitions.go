@@ -3,6 +3,7 @@
 package definitions
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,10 +12,10 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
-	"github.com/weirstream/weir/platform/base/lazyregexp"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -52,7 +53,7 @@ type execution struct {
 	*Service
 	Inventory
 	namespace string
-	sql       string
+	input     *frontend.Script
 	locals    []local // the settings and temporary objects so far
 	out       *weirv1.DefineTablesResponse
 }
@@ -62,17 +63,24 @@ func (s *Service) Define(ctx context.Context, r *weirv1.DefineTablesRequest) (*w
 	if role := auth.From(ctx).Role; role != catalog.RoleDeploy && role != catalog.RoleAdmin {
 		return nil, problem.Hint(fmt.Errorf("persistent definitions require the %s role: %w", catalog.RoleDeploy, auth.ErrDenied), "use a token with the deploy role")
 	}
-	list := frontend.Definitions(r.GetSql())
-	if list == nil {
-		return s.tables.Define(ctx, r) // it names the first statement that is invalid here
+	namespace := topics.Namespace(r.GetNamespace())
+	var input, session *frontend.Script
+	if err := s.deploy.Metered(ctx, namespace, func(meter *budget.Meter) error {
+		input, session = frontend.ParseSQL(meter, r.GetSql()), frontend.ParseSQL(meter, r.GetSession())
+		return cmp.Or(input.SQL.Stopped, session.SQL.Stopped)
+	}); err != nil {
+		return nil, err
 	}
-	x := &execution{Service: s, Inventory: Inventory{s.deploy.Service}, namespace: topics.Namespace(r.GetNamespace()), sql: r.GetSql(), out: &weirv1.DefineTablesResponse{}}
-	session, errs := syntax.Parse(r.GetSession())
-	if len(errs) > 0 {
+	list := input.Definitions()
+	if list == nil {
+		return s.tables.Define(ctx, namespace, input) // it names the first statement that is invalid here
+	}
+	if errs := session.SQL.Errors; len(errs) > 0 {
 		return nil, problem.Refuse(catalog.ErrInvalid, "invalid session statements: %s", errs[0].Message)
 	}
-	for _, s := range session {
-		x.locals = append(x.locals, localOf(r.GetSession(), frontend.DefinitionOf(s)))
+	x := &execution{Service: s, Inventory: Inventory{s.deploy.Service}, namespace: namespace, input: input, out: &weirv1.DefineTablesResponse{}}
+	for _, statement := range session.SQL.Statements {
+		x.locals = append(x.locals, localOf(r.GetSession(), frontend.DefinitionOf(statement)))
 	}
 	for len(list) > 0 {
 		n, err := x.next(ctx, list)
@@ -90,13 +98,13 @@ func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n in
 		n++
 	}
 	if n > 0 {
-		out, err := x.tables.Define(ctx, &weirv1.DefineTablesRequest{Namespace: x.namespace, Sql: x.only(list[:n]...)})
+		out, err := x.tables.Define(ctx, x.namespace, x.only(list[:n]...))
 		x.out.Done, x.out.Notes = append(x.out.Done, out.GetDone()...), append(x.out.Notes, out.GetNotes()...)
 		return n, err
 	}
 	d := list[0]
 	if d.Local() {
-		x.locals = append(x.locals, localOf(x.sql, d))
+		x.locals = append(x.locals, localOf(x.input.SQL.Text, d))
 		return 1, nil
 	}
 	if err := tables.CheckDatabase(d.Path, x.namespace); err != nil && d.Verb != "INSERT" {
@@ -108,21 +116,10 @@ func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n in
 	return 1, kinds[d.Kind].create(x, ctx, d)
 }
 
-var persistentKeyword = lazyregexp.New(`(?i)\bPERSISTENT\b`)
-
-// only returns the script with spaces in place of other statements and of the keyword PERSISTENT, so that offsets do not change.
-func (x *execution) only(list ...*frontend.Definition) string {
-	text := []byte(x.sql[:list[len(list)-1].Statement.At().To])
-	for i := range list[0].Statement.At().From {
-		if text[i] != '\n' {
-			text[i] = ' '
-		}
-	}
-	for _, d := range list {
-		head := text[d.Statement.At().From:d.Path[0].From]
-		copy(head, persistentKeyword.ReplaceAll(head, []byte(strings.Repeat(" ", len("PERSISTENT")))))
-	}
-	return string(text)
+// only returns consecutive statements of the input as a script of their own. The earlier statements have become persistent
+// objects, so they apply only through the catalog.
+func (x *execution) only(list ...*frontend.Definition) *frontend.Script {
+	return x.input.Excerpt(syntax.Span{From: list[0].Statement.At().From, To: list[len(list)-1].Statement.At().To})
 }
 
 func (x *execution) defineObject(ctx context.Context, d *frontend.Definition) error {
@@ -140,7 +137,7 @@ func (x *execution) report(format string, args ...any) {
 // explain gives an error its position, and adds the statements that remain in effect.
 func (x *execution) explain(err error) error {
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
-		err = &pipelines.ProblemsError{Problems: []pipelinespec.Problem{{Pos: sqlfile.Position(x.sql, e.Span), Message: e.Message, Hint: e.Hint}}}
+		err = &pipelines.ProblemsError{Problems: []pipelinespec.Problem{{Pos: sqlfile.Position(x.input.SQL.Text, e.Span), Message: e.Message, Hint: e.Hint}}}
 	}
 	if len(x.out.Done) == 0 {
 		return err

@@ -128,7 +128,7 @@ func (x *execution) keepIndexes(ctx context.Context, current *stored, s *script)
 	if len(current.indexes) == 0 {
 		return nil, nil
 	}
-	if err := x.deploy.PushInlineFunctions(ctx, x.namespace, []byte(s.text)); err != nil {
+	if err := x.deploy.PushInlineFunctions(ctx, x.namespace, frontend.ParseSQL(nil, s.text)); err != nil {
 		return nil, err
 	}
 	_, g, err := x.deploy.PlanFile(ctx, x.namespace, s.text)

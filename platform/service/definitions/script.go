@@ -81,7 +81,7 @@ func (x *execution) locate(d *frontend.Definition, s *script, err error) error {
 		if offset := sqlfile.Offset(s.text, p.Pos); s.verbatim.From <= offset && offset < s.verbatim.To {
 			at.From = at.To - (s.verbatim.To - offset)
 		}
-		p.Pos = sqlfile.Position(x.sql, at)
+		p.Pos = sqlfile.Position(x.input.SQL.Text, at)
 	}
 	return bad
 }
@@ -121,8 +121,7 @@ func (s Inventory) storedScript(ctx context.Context, p *catalog.Pipeline) (*stor
 	}
 	out := &stored{text: string(text)}
 	out.heading, _, _ = strings.Cut(out.text, "\n")
-	statements, _ := syntax.Parse(out.text) // a pipeline file has none
-	for _, statement := range statements {
+	for _, statement := range frontend.ParseSQL(nil, out.text).SQL.Statements { // a pipeline file has none
 		if index, ok := statement.(*syntax.CreateIndex); ok {
 			out.indexes = append(out.indexes, index)
 		}

@@ -24,16 +24,16 @@ type Inference struct {
 }
 
 // Infer adds the columns and collations that a SQL script leaves to external systems. It returns a *ProblemsError if that fails.
-func (s *Service) Infer(ctx context.Context, namespace string, text []byte, how Inference) ([]byte, error) {
+func (s *Service) Infer(ctx context.Context, namespace string, script *frontend.Script, how Inference) (*frontend.Script, error) {
 	if s.Options.Describe == nil {
-		return text, nil
+		return script, nil
 	}
 	reader := auth.From(ctx)
 	if how.Persistent {
 		reader.Role = catalog.RoleDeploy
 	}
 	describe := s.describer(auth.With(ctx, reader), namespace)
-	collated := frontend.Collated(text, nil, func(kind string, options json.RawMessage) (connector.Description, error) {
+	collated := script.Collated(nil, func(kind string, options json.RawMessage) (connector.Description, error) {
 		d, err := describe(kind, options)
 		if how.Draft {
 			err = nil
@@ -45,21 +45,21 @@ func (s *Service) Infer(ctx context.Context, namespace string, text []byte, how 
 
 // InferAfter is like Infer for a pipeline that continues the state of a stored script. With rebuilds, the state is
 // about to be rebuilt, so its keys can change.
-func (s *Service) InferAfter(ctx context.Context, namespace string, text, previous []byte, rebuilds bool) ([]byte, error) {
+func (s *Service) InferAfter(ctx context.Context, namespace string, script, previous *frontend.Script, rebuilds bool) (*frontend.Script, error) {
 	if s.Options.Describe == nil {
-		return text, nil
+		return script, nil
 	}
 	keyedBy := previous
 	if rebuilds {
 		keyedBy = nil
 	}
-	return s.inferColumns(ctx, namespace, frontend.Collated(text, keyedBy, s.describer(ctx, namespace)), previous, rebuilds)
+	return s.inferColumns(ctx, namespace, script.Collated(keyedBy, s.describer(ctx, namespace)), previous, rebuilds)
 }
 
-func (s *Service) inferColumns(ctx context.Context, namespace string, text, previous []byte, rebuilds bool) ([]byte, error) {
-	inferred, problems := frontend.InferredAfter(text, previous, rebuilds, s.describer(ctx, namespace))
+func (s *Service) inferColumns(ctx context.Context, namespace string, script, previous *frontend.Script, rebuilds bool) (*frontend.Script, error) {
+	inferred, problems := script.InferredAfter(previous, rebuilds, s.describer(ctx, namespace))
 	if len(problems) > 0 {
-		return nil, &ProblemsError{Pipeline: frontend.ScriptName(text), Problems: problems}
+		return nil, &ProblemsError{Pipeline: script.Name(), Problems: problems}
 	}
 	return inferred, nil
 }

@@ -16,8 +16,8 @@ import (
 )
 
 // missingInlineFunctions returns the inline functions of a script whose modules have not been pushed.
-func (s *Service) missingInlineFunctions(namespace string, text []byte) (missing []frontend.InlineFunction) {
-	for _, f := range frontend.InlineFunctions(text) {
+func (s *Service) missingInlineFunctions(namespace string, script *frontend.Script) (missing []frontend.InlineFunction) {
+	for _, f := range script.InlineFunctions() {
 		if _, ok := s.Catalog().Module(namespace, f.Module); !ok {
 			missing = append(missing, f)
 		}
@@ -26,8 +26,8 @@ func (s *Service) missingInlineFunctions(namespace string, text []byte) (missing
 }
 
 // PushInlineFunctions stores the modules of a script's inline functions. It reports an invalid body as a *ProblemsError.
-func (s *Service) PushInlineFunctions(ctx context.Context, namespace string, text []byte) error {
-	missing := s.missingInlineFunctions(namespace, text)
+func (s *Service) PushInlineFunctions(ctx context.Context, namespace string, script *frontend.Script) error {
+	missing := s.missingInlineFunctions(namespace, script)
 	if len(missing) == 0 {
 		return nil
 	}
@@ -61,8 +61,8 @@ func (s *Service) PushInlineFunctions(ctx context.Context, namespace string, tex
 }
 
 // InlineModules describes the modules that PushInlineFunctions would store, for a plan that is not applied.
-func (s *Service) InlineModules(namespace string, text []byte) (list []*weirv1.LocalModule) {
-	for _, f := range s.missingInlineFunctions(namespace, text) {
+func (s *Service) InlineModules(namespace string, script *frontend.Script) (list []*weirv1.LocalModule) {
+	for _, f := range s.missingInlineFunctions(namespace, script) {
 		list = append(list, &weirv1.LocalModule{Name: f.Module, Digest: fmt.Sprintf("%x", sha256.Sum256([]byte(f.Source))), ManifestJson: string(f.Manifest())})
 	}
 	return list

@@ -35,11 +35,12 @@ type Redaction struct {
 
 // RedactionOf returns the redaction of a pipeline file or SQL script.
 func RedactionOf(file []byte) (r Redaction) {
-	if !frontend.IsSQL(file) {
-		parsed, _ := frontend.Parse(file, nil)
+	script := frontend.Parse(nil, file)
+	if !script.IsSQL() {
+		parsed, _ := script.Pipeline()
 		r.Incomplete = parsed == nil
 	}
-	for _, c := range frontend.Credentials(file) {
+	for _, c := range script.Credentials() {
 		for line := range strings.Lines(c.Value) {
 			if line = strings.TrimSpace(line); line == "" {
 				continue

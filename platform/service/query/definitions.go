@@ -39,6 +39,6 @@ func (t *tables) object(o syntax.Object) string {
 
 // parsedObjects returns the objects that a statement in PostgreSQL's dialect can use. These exclude aggregate functions,
 // which the parser would have had to recognize.
-func (t *tables) parsedObjects() []syntax.Object {
-	return slices.DeleteFunc(t.parsed.Mentions(), func(o syntax.Object) bool { return strings.HasPrefix(t.object(o), "CREATE AGGREGATE") })
+func (t *tables) parsedObjects(parsed *syntax.Parsed) []syntax.Object {
+	return slices.DeleteFunc(parsed.Mentions(), func(o syntax.Object) bool { return strings.HasPrefix(t.object(o), "CREATE AGGREGATE") })
 }

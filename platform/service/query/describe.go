@@ -9,8 +9,11 @@ import (
 
 // Describe returns the columns of a query without running it.
 func (s *Service) Describe(ctx context.Context, r *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error) {
-	tables := s.tables(ctx, r.GetNamespace())
-	plan, script, err := s.plan(r, tables)
+	return s.describe(ctx, &request{RunQueryRequest: r})
+}
+
+func (s *Service) describe(ctx context.Context, r *request) ([]*weirv1.QueryColumn, error) {
+	plan, script, err := s.plan(r, s.tablesFor(ctx, r))
 	if err != nil {
 		return nil, err
 	}

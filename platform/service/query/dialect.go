@@ -6,7 +6,9 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -20,44 +22,25 @@ type Statement struct {
 	Tables map[string]*Supplied
 }
 
-type statementKey struct{}
-
-// request returns the context and the request with which the service plans the statement.
-func (st *Statement) request(ctx context.Context) (context.Context, *weirv1.RunQueryRequest) {
-	return context.WithValue(ctx, statementKey{}, *st), &weirv1.RunQueryRequest{Namespace: st.Namespace, Sql: st.Parsed.Script(st.Preamble)}
+func (st *Statement) request() *request {
+	return &request{RunQueryRequest: &weirv1.RunQueryRequest{Namespace: st.Namespace}, script: &frontend.Script{SQL: st.Parsed.Script(st.Preamble)}, supplied: st.Tables}
 }
 
-// statementOf returns the statement of a request, which is empty for an ordinary script.
-func statementOf(ctx context.Context) Statement {
-	st, _ := ctx.Value(statementKey{}).(Statement)
-	return st
-}
-
-// trees returns the syntax tree of the statement, if there is one.
-func (st Statement) trees() []syntax.Statement {
-	if st.Parsed == nil {
-		return nil
-	}
-	return []syntax.Statement{st.Parsed.Statement}
+// Offset converts the position of a problem to a byte offset in the statement. It returns false if the problem is elsewhere.
+func (st *Statement) Offset(at problem.Pos) (int, bool) {
+	offset := sqlfile.Offset(st.Parsed.Source+"\n", at) // as in its script
+	return offset, offset <= len(st.Parsed.Source)
 }
 
 // RunStatement is Run for a parsed statement.
 func (s *Service) RunStatement(ctx context.Context, st *Statement, send func(*weirv1.RunQueryResponse) error) error {
-	ctx, r := st.request(ctx)
-	return s.Run(ctx, r, send)
+	return s.runPlanned(ctx, st.request(), send)
 }
 
 // DescribeStatement is Describe for a parsed statement.
 func (s *Service) DescribeStatement(ctx context.Context, st *Statement) ([]*weirv1.QueryColumn, error) {
-	return s.Describe(st.request(ctx))
+	return s.describe(ctx, st.request())
 }
-
-// StatementOffset converts the position of a problem to a byte offset in a parsed statement. It returns false if the
-// problem is elsewhere.
-func StatementOffset(at problem.Pos) (int, bool) { return at.Column - 1, at.Line == 1 }
-
-// Parsed implements sqlfile.AdHocCatalog.
-func (t *tables) Parsed() *syntax.Parsed { return t.parsed }
 
 // KeepNonFinite returns a service that shares the limits of s, and returns NaN and the infinities as strings rather than NULL.
 func (s *Service) KeepNonFinite() *Service {

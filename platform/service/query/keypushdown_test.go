@@ -7,7 +7,9 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/dialect"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -35,22 +37,24 @@ func narrowed(t *testing.T, postgres bool, key, sql string) *held {
 		t.Fatal(err)
 	}
 	tables := &tables{views: &queryViews{service: &Service{}, listed: true, known: []pipelines.View{v}, held: map[string]*held{}}}
+	source := syntax.Parse(nil, sql)
 	if postgres {
 		statements, bad := dialect.Parse(sql)
 		if bad != nil {
 			t.Fatal(bad)
 		}
-		if tables.parsed, bad = statements[0].Resolve(&dialect.SessionValues{}, nil); bad != nil {
+		parsed, bad := statements[0].Resolve(&dialect.SessionValues{}, nil)
+		if bad != nil {
 			t.Fatal(bad)
 		}
-		if bad := dialect.Rewrite(tables.parsed.Statement, "default"); bad != nil {
+		if bad := dialect.Rewrite(parsed.Statement, "default"); bad != nil {
 			t.Fatal(bad)
 		}
-		sql = tables.parsed.Script("")
+		source = parsed.Script("")
 	}
-	script, problems := sqlfile.ParseOnce("query", sql, tables)
-	if len(problems) > 0 {
-		t.Fatalf("%s: %v", sql, problems)
+	script, problems, err := sqlfile.Compile(budget.New(t.Context(), nil), sqlfile.Request{Name: "query", SQL: source, Topics: tables, Once: true})
+	if err != nil || len(problems) > 0 {
+		t.Fatalf("%s: %v, %v", sql, problems, err)
 	}
 	tables.narrow(script.File)
 	return tables.views.held["v"]

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -34,19 +35,21 @@ const placeholderPrefix = "\x00"
 // Placeholder returns the string that stands for a parameter of a Lookup, counted from 0.
 func Placeholder(i int) string { return placeholderPrefix + strconv.Itoa(i) }
 
-// PrepareLookup parses a query. It returns nil if the query does not have the form of a lookup.
-func (s *Service) PrepareLookup(sql string) Lookup {
-	if len(sql) > maxLookupSQLBytes {
+// lookupFor returns the Lookup of a query, or nil if the query does not have that form. It runs before the query is admitted, so it
+// leaves a long script to the planner.
+func (s *Service) lookupFor(r *request) Lookup {
+	if r.GetFollow() || len(r.GetSql()) > maxLookupSQLBytes {
 		return nil
 	}
-	statements, errs := syntax.Parse(sql)
-	if len(errs) > 0 || len(statements) != 1 {
-		return nil
+	r.script = frontend.ParseSQL(nil, r.GetSql())
+	if sql := r.script.SQL; len(sql.Errors) == 0 && len(sql.Statements) == 1 {
+		return s.prepareLookup(sql.Statements[0], false)
 	}
-	return s.prepareLookup(statements[0], false)
+	return nil
 }
 
-// PrepareParsedLookup is PrepareLookup for a statement in PostgreSQL's dialect that has not been rewritten.
+// PrepareParsedLookup returns the Lookup of a statement in PostgreSQL's dialect that has not been rewritten, or nil if the
+// statement does not have that form.
 func (s *Service) PrepareParsedLookup(p *syntax.Parsed) Lookup {
 	if p.Bytes > maxLookupSQLBytes {
 		return nil

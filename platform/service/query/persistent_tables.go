@@ -4,6 +4,7 @@ import (
 	"context"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
@@ -47,9 +48,9 @@ func (t *tables) Kinds() map[string]string {
 
 // Check validates a script without running it. drafts contains pending changes to persistent
 // tables, with an empty statement for a dropped table.
-func (s *Service) Check(ctx context.Context, namespace, sql string, drafts func(name string) (statement string, found bool)) error {
+func (s *Service) Check(ctx context.Context, namespace string, script *frontend.Script, drafts func(name string) (statement string, found bool)) error {
 	tables := s.tables(ctx, namespace)
 	tables.drafts = drafts
-	_, _, err := s.plan(&weirv1.RunQueryRequest{Namespace: namespace, Sql: sql}, tables)
+	_, _, err := s.plan(&request{RunQueryRequest: &weirv1.RunQueryRequest{Namespace: namespace}, script: script}, tables)
 	return err
 }

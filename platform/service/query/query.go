@@ -47,8 +47,8 @@ type Pipelines interface {
 	Tables(namespace string) []*catalog.Table
 	HasSecret(namespace, name string) bool
 	// Infer adds the columns that a script leaves to external systems.
-	Infer(ctx context.Context, namespace string, text []byte, how pipelines.Inference) ([]byte, error)
-	PushInlineFunctions(ctx context.Context, namespace string, text []byte) error
+	Infer(ctx context.Context, namespace string, script *frontend.Script, how pipelines.Inference) (*frontend.Script, error)
+	PushInlineFunctions(ctx context.Context, namespace string, script *frontend.Script) error
 }
 
 // Options configures the service.
@@ -102,11 +102,17 @@ func New(o Options) *Service {
 // Run runs a query over the current contents of its topics.
 func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
 	ctx = views.WithAfter(ctx, r.GetAfter())
-	if lookup := s.PrepareLookup(r.GetSql()); lookup != nil && !r.GetFollow() {
+	query := &request{RunQueryRequest: r}
+	if lookup := s.lookupFor(query); lookup != nil {
 		if rows := lookup(ctx, r.GetNamespace(), nil); rows != nil {
 			return send(rows)
 		}
 	}
+	return s.runPlanned(ctx, query, send)
+}
+
+// runPlanned runs a query as a job.
+func (s *Service) runPlanned(ctx context.Context, r *request, send func(*weirv1.RunQueryResponse) error) error {
 	leave, err := s.running.enter(ctx, topics.Namespace(r.GetNamespace()))
 	if err != nil {
 		return err
@@ -126,10 +132,10 @@ func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(
 	}
 }
 
-func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *beginning) error {
+func (s *Service) answer(ctx context.Context, r *request, out *beginning) error {
 	ctx, cancel := context.WithCancel(ctx) // ends the leases
 	defer cancel()
-	tables := s.tables(ctx, r.GetNamespace())
+	tables := s.tablesFor(ctx, r)
 	if snapshotOf(ctx) != nil {
 		tables.list() // the first query takes the snapshot, even if it reads no view
 	}
@@ -141,10 +147,10 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 		tables.explainIndexes()
 		return out.put(tables.hideCredentials(ctx, ready(script, plan, tables.notes)))
 	}
-	if err := tables.admitCredentials(ctx, r.GetSql(), plan.Graph); err != nil {
+	if err := tables.admitCredentials(ctx, r.script.SQL, plan.Graph); err != nil {
 		return err
 	}
-	prefix, err := s.admitRequests(ctx, tables.namespace, r.GetSql(), plan)
+	prefix, err := s.admitRequests(ctx, tables.namespace, r.script.SQL, plan)
 	if err != nil {
 		return err
 	}
@@ -180,15 +186,21 @@ func columnsOf(script *sqlfile.Script) (out []*weirv1.QueryColumn) {
 }
 
 func (s *Service) tables(ctx context.Context, namespace string) *tables {
-	st := statementOf(ctx)
-	t := &tables{ctx: ctx, topics: s.options.Topics, pipelines: s.options.Pipelines, namespace: topics.Namespace(namespace), parsed: st.Parsed, supplied: st.Tables}
+	t := &tables{ctx: ctx, topics: s.options.Topics, pipelines: s.options.Pipelines, namespace: topics.Namespace(namespace)}
 	t.keys = map[string][]string{}
 	t.views = &queryViews{service: s, held: map[string]*held{}, manifests: map[string]*snapshot.Manifest{}}
 	return t
 }
 
+// tablesFor returns the tables that a query can read.
+func (s *Service) tablesFor(ctx context.Context, r *request) *tables {
+	t := s.tables(ctx, r.GetNamespace())
+	t.supplied = r.supplied
+	return t
+}
+
 // plan plans a query within the time and the memory of a query, even if it then follows its input without a time limit.
-func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan, *sqlfile.Script, error) {
+func (s *Service) plan(r *request, tables *tables) (*planner.Plan, *sqlfile.Script, error) {
 	ctx, cancel := s.withTimeout(tables.ctx)
 	defer cancel()
 	meter, done := pipelines.PlanningMeter(ctx, s.options.Memory, tables.namespace, s.options.Limits(tables.namespace), s.options.MemoryLimit)
@@ -197,34 +209,35 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	return plan, script, classify(err)
 }
 
-func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan, *sqlfile.Script, error) {
-	parse := func(text []byte) (*sqlfile.Script, []pipelinespec.Problem, error) {
-		return sqlfile.Compile(meter, sqlfile.Request{Name: "query", SQL: string(text), Topics: tables, Once: !r.GetFollow()})
+func (s *Service) planMetered(meter *budget.Meter, r *request, tables *tables) (*planner.Plan, *sqlfile.Script, error) {
+	submitted := r.parse(meter)
+	compile := func(script *frontend.Script) (*sqlfile.Script, []pipelinespec.Problem, error) {
+		return sqlfile.Compile(meter, sqlfile.Request{Name: "query", SQL: script.SQL, Topics: tables, Once: !r.GetFollow()})
 	}
 	if tables.pipelines != nil {
-		if err := tables.pipelines.PushInlineFunctions(tables.ctx, tables.namespace, []byte(r.GetSql())); err != nil {
+		if err := tables.pipelines.PushInlineFunctions(tables.ctx, tables.namespace, submitted); err != nil {
 			return nil, nil, err
 		}
 	}
-	typed := frontend.Typed([]byte(r.GetSql()), tables.Module)
-	whole := frontend.WithDefinitions(typed, tables.lasting, tables.object, tables.parsedObjects()...)
+	typed := submitted.Typed(tables.Module)
+	whole := typed.WithDefinitions(tables.lasting, tables.object, tables.parsedObjects(submitted.SQL.Parsed)...)
 	refused := func(problems []pipelinespec.Problem) error {
-		return &pipelines.ProblemsError{Problems: frontend.AttributeProblems(typed, whole, problems)}
+		return &pipelines.ProblemsError{Problems: typed.AttributeProblems(whole, problems)}
 	}
-	inferred, err := tables.infer(r.GetSql(), whole)
+	inferred, err := tables.infer(submitted, whole)
 	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok {
 		if tables.drafts == nil {
 			return nil, nil, refused(bad.Problems)
 		}
 		// A persistent table that is being defined requires no columns if it is only a template for LIKE.
-		if _, problems, err := parse(whole); err != nil || len(problems) > 0 {
+		if _, problems, err := compile(whole); err != nil || len(problems) > 0 {
 			return nil, nil, cmp.Or(err, refused(bad.Problems))
 		}
 		inferred = whole
 	} else if err != nil {
 		return nil, nil, err
 	}
-	script, problems, err := parse(inferred)
+	script, problems, err := compile(inferred)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -267,7 +280,7 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 		return nil, nil, err
 	}
 	if tables.usesSecrets {
-		if err := admitSecrets(auth.From(tables.ctx), r.GetSql(), statementOf(tables.ctx).trees()...); err != nil {
+		if err := admitSecrets(auth.From(tables.ctx), submitted.SQL); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -277,12 +290,13 @@ func (s *Service) planMetered(meter *budget.Meter, r *weirv1.RunQueryRequest, ta
 	return plan, script, nil
 }
 
-// infer adds the columns that a script leaves to external systems. text is the script with its persistent tables.
-func (t *tables) infer(script string, text []byte) ([]byte, error) {
+// infer adds the columns that a script leaves to external systems. whole is the submitted script with its persistent
+// tables.
+func (t *tables) infer(submitted, whole *frontend.Script) (*frontend.Script, error) {
 	if t.pipelines == nil {
-		return text, nil
+		return whole, nil
 	}
-	return t.pipelines.Infer(t.ctx, t.namespace, text, pipelines.Inference{Persistent: !setsOptions(script, statementOf(t.ctx).trees()...), Draft: t.drafts != nil})
+	return t.pipelines.Infer(t.ctx, t.namespace, whole, pipelines.Inference{Persistent: !setsOptions(submitted.SQL), Draft: t.drafts != nil})
 }
 
 // tables are the topics and the views of a namespace, for the planner and for SQL.
@@ -294,7 +308,6 @@ type tables struct {
 	namespace   string
 	inferred    []string // see Job.Inferred
 	notes       []string
-	parsed      *syntax.Parsed // nil for an ordinary script
 	supplied    map[string]*Supplied
 	usesSecrets bool                                             // the planner has looked up a secret
 	drafts      func(name string) (statement string, found bool) // pending changes to persistent tables; nil if there are none

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -18,7 +19,7 @@ import (
 
 // admitRequests checks that the caller may make the server send the requests of a plan. It returns the prefix of the
 // job's UID, from which workers derive what the job's connectors can access.
-func (s *Service) admitRequests(ctx context.Context, namespace, sql string, plan *planner.Plan) (prefix string, err error) {
+func (s *Service) admitRequests(ctx context.Context, namespace string, script *syntax.Script, plan *planner.Plan) (prefix string, err error) {
 	switch {
 	case auth.From(ctx).Role != catalog.RoleRead:
 		return cluster.QueryUID, nil
@@ -27,7 +28,7 @@ func (s *Service) admitRequests(ctx context.Context, namespace, sql string, plan
 	case len(plan.File.Endpoints) > 0 || plan.UsesProcess || pipelines.AnyOperator(plan.Graph, sendsRequests):
 		return "", problem.Hint(fmt.Errorf("namespace %s does not allow tokens with the read role to call models or HTTP endpoints: %w", namespace, auth.ErrDenied),
 			"use a token with the deploy role, or ask an admin to run: weir namespace limit %s --read-token-requests allow", namespace)
-	case setsOptions(sql, statementOf(ctx).trees()...): // the caller could choose the host of any connector
+	case setsOptions(script): // the caller could choose the host of any connector
 		return cluster.OfflineQueryUID, nil
 	}
 	return cluster.ReadTokenQueryUID, nil

@@ -7,6 +7,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -25,11 +26,11 @@ func (*sweeping) ModuleNames(string) []string    { return nil }
 func (*sweeping) Table(string, string) string    { return "" }
 func (*sweeping) HasSecret(string, string) bool  { return false }
 func (*sweeping) Tables(string) []*catalog.Table { return nil }
-func (*sweeping) Infer(_ context.Context, _ string, text []byte, _ pipelines.Inference) ([]byte, error) {
-	return text, nil
+func (*sweeping) Infer(_ context.Context, _ string, script *frontend.Script, _ pipelines.Inference) (*frontend.Script, error) {
+	return script, nil
 }
-func (*sweeping) PushInlineFunctions(context.Context, string, []byte) error { return nil }
-func (*sweeping) Catalog() *catalog.State                                   { return catalog.New() }
+func (*sweeping) PushInlineFunctions(context.Context, string, *frontend.Script) error { return nil }
+func (*sweeping) Catalog() *catalog.State                                             { return catalog.New() }
 func (s *sweeping) Views(context.Context, string) ([]pipelines.View, error) {
 	s.asked++
 	p := &catalog.Pipeline{Name: "p", Job: catalog.Job{Last: &catalog.Checkpoint{ID: uint64(s.asked), Manifest: catalog.Digest{1}}}}

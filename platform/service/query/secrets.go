@@ -20,18 +20,17 @@ func (t *tables) HasSecret(name string) bool {
 // admitSecrets checks that a caller may run a script whose tables use secrets. A caller who sets
 // the options of a table chooses the server that receives the secret, which requires the right
 // to deploy pipelines. Other callers may only query persistent tables as they were defined.
-func admitSecrets(caller auth.Principal, sql string, parsed ...syntax.Statement) error {
-	if caller.Role == catalog.RoleDeploy || caller.Role == catalog.RoleAdmin || !setsOptions(sql, parsed...) {
+func admitSecrets(caller auth.Principal, script *syntax.Script) error {
+	if caller.Role == catalog.RoleDeploy || caller.Role == catalog.RoleAdmin || !setsOptions(script) {
 		return nil
 	}
 	return problem.Hint(fmt.Errorf("the %s role is required for a query that uses secrets and also contains table definitions or hints: %w", catalog.RoleDeploy, auth.ErrDenied),
 		"query a persistent table, or use a token with the deploy role")
 }
 
-// setsOptions reports whether a script or a parsed statement can choose the options of a connector.
-func setsOptions(sql string, parsed ...syntax.Statement) bool {
-	statements, _ := syntax.Parse(sql) // the planner has already parsed it
-	return strings.Contains(sql, "/*+") || slices.ContainsFunc(append(statements, parsed...), definesTable)
+// setsOptions reports whether a script can choose the options of a connector.
+func setsOptions(script *syntax.Script) bool {
+	return strings.Contains(script.Text[script.Start:], "/*+") || slices.ContainsFunc(script.Statements, definesTable)
 }
 
 func definesTable(s syntax.Statement) bool {

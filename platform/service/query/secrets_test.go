@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -18,10 +19,10 @@ func TestOnlyDeployersChooseWhereSecretsAreSent(t *testing.T) {
 		"CREATE TABLE t (n INT) WITH ('password' = '${secret:db}'); SELECT * FROM t":                  false,
 		"CREATE MODEL m INPUT (a STRING) OUTPUT (b STRING) WITH ('api-key' = '${secret:key}')":        false,
 	} {
-		if err := admitSecrets(auth.Principal{Role: catalog.RoleRead}, sql); errors.Is(err, auth.ErrDenied) == readerMay {
+		if err := admitSecrets(auth.Principal{Role: catalog.RoleRead}, syntax.Parse(nil, sql)); errors.Is(err, auth.ErrDenied) == readerMay {
 			t.Errorf("reader: %s: got %v", sql, err)
 		}
-		if err := admitSecrets(auth.Principal{Role: catalog.RoleDeploy}, sql); err != nil {
+		if err := admitSecrets(auth.Principal{Role: catalog.RoleDeploy}, syntax.Parse(nil, sql)); err != nil {
 			t.Errorf("deployer: %s: got %v", sql, err)
 		}
 	}

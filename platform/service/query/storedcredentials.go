@@ -5,6 +5,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -19,11 +20,11 @@ func (t *tables) hideCredentials(ctx context.Context, m *weirv1.RunQueryResponse
 }
 
 // admitCredentials applies admitSecrets to a query that uses a literal credential of a persistent definition.
-func (t *tables) admitCredentials(ctx context.Context, sql string, g *jobgraph.Graph) error {
+func (t *tables) admitCredentials(ctx context.Context, script *syntax.Script, g *jobgraph.Graph) error {
 	if auth.From(ctx).Role != catalog.RoleRead {
 		return nil
 	}
-	rejection := admitSecrets(auth.From(ctx), sql, statementOf(ctx).trees()...)
+	rejection := admitSecrets(auth.From(ctx), script)
 	if rejection == nil {
 		return nil
 	}

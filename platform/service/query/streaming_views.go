@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -15,7 +14,7 @@ import (
 
 // planFollowing plans a streaming query again, so that it follows the changes of its views. The plan is nil if the query
 // requires constant rows, as a window after a join does. It then reads one snapshot, and gets a note for each view.
-func (s *Service) planFollowing(meter *budget.Meter, r *weirv1.RunQueryRequest, t *tables) (*planner.Plan, *sqlfile.Script, error) {
+func (s *Service) planFollowing(meter *budget.Meter, r *request, t *tables) (*planner.Plan, *sqlfile.Script, error) {
 	snapshots, notes := t.views.held, t.notes
 	t.views.followed, t.views.held, t.notes = true, map[string]*held{}, nil
 	plan, script, err := s.planMetered(meter, r, t)

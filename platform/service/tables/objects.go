@@ -15,7 +15,7 @@ import (
 
 // DefineObject creates or drops a persistent function, model or catalog, and describes the result. script contains only that
 // statement.
-func (s *Service) DefineObject(ctx context.Context, namespace, script string, d *frontend.Definition) (string, error) {
+func (s *Service) DefineObject(ctx context.Context, namespace string, script *frontend.Script, d *frontend.Definition) (string, error) {
 	o := syntax.ObjectNamed(d.Kind, d.Name().Text)
 	what, verb := o.Kind+" "+o.Name, "created "
 	change := catalog.TableChange{Kind: o.Kind, Name: o.Name}
@@ -50,7 +50,7 @@ func (s *Service) DefineObject(ctx context.Context, namespace, script string, d 
 }
 
 // objectStatement validates a CREATE statement, and returns its stored form.
-func (s *Service) objectStatement(ctx context.Context, namespace, script string, d *frontend.Definition) (string, error) {
+func (s *Service) objectStatement(ctx context.Context, namespace string, script *frontend.Script, d *frontend.Definition) (string, error) {
 	keywords := strings.ToUpper(d.Kind)
 	var options []syntax.Option
 	switch o := d.Statement.(type) {
@@ -71,11 +71,12 @@ func (s *Service) objectStatement(ctx context.Context, namespace, script string,
 	if o := sqlfile.PlainSecret(options); o != nil {
 		return "", refuse(o, "store the value with weir secret set NAME, and use ${secret:NAME}", "option '%s' is a secret and cannot be stored as plain text in a persistent %s", o.Key, d.Kind)
 	}
-	if err := s.options.Check(ctx, namespace, script+";\nSHOW DATABASES", nil); err != nil {
+	if err := s.options.Check(ctx, namespace, script.Append(";\nSHOW DATABASES"), nil); err != nil {
 		return "", err
 	}
-	statement := "CREATE " + keywords + " " + script[d.Name().From:d.Statement.At().To]
-	return string(frontend.Typed([]byte(statement), func(name string) (planner.Module, bool) { return s.options.Module(ctx, namespace, name) })), nil
+	statement := "CREATE " + keywords + " " + script.SQL.Text[d.Name().From:d.Statement.At().To]
+	typed := frontend.ParseSQL(nil, statement).Typed(func(name string) (planner.Module, bool) { return s.options.Module(ctx, namespace, name) })
+	return typed.SQL.Text, nil
 }
 
 func isBuiltIn(name string) bool {

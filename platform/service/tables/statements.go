@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -81,7 +82,7 @@ func (d *drafts) createTable(s *syntax.CreateTable) error {
 		d.say("table %s already exists", name.Text)
 		return nil
 	}
-	if err := d.check(d.alone(s), name.Text); err != nil {
+	if err := d.check(d.script.Excerpt(s.At()), name.Text); err != nil {
 		return err
 	}
 	if s.Like != nil {
@@ -103,7 +104,7 @@ func (d *drafts) createView(s *syntax.CreateView) error {
 		d.say("view %s already exists", name.Text)
 		return nil
 	}
-	if err := d.check(d.alone(s), name.Text); err != nil {
+	if err := d.check(d.script.Excerpt(s.At()), name.Text); err != nil {
 		return err
 	}
 	return d.make(name, s.String(), s.Replace, true)
@@ -186,8 +187,8 @@ func (d *drafts) defined(name syntax.Name) (*syntax.CreateTable, error) {
 
 // definition parses a statement from the catalog. It was validated when it was created, unless it came from a backup.
 func definition(name, statement string) (syntax.Statement, error) {
-	read, errs := syntax.Parse(statement)
-	if len(errs) == 0 && len(read) == 1 {
+	parsed := syntax.Parse(nil, statement)
+	if read := parsed.Statements; len(parsed.Errors) == 0 && len(read) == 1 {
 		switch read[0].(type) {
 		case *syntax.CreateTable, *syntax.CreateView:
 			return read[0], nil
@@ -239,28 +240,16 @@ func (d *drafts) alter(s *syntax.Alter) error {
 	} else {
 		d.say("changed %s %s", kind(s.View), name.Text)
 	}
-	if err := d.check(statement, to); err != nil {
+	if err := d.check(frontend.ParseSQL(nil, statement), to); err != nil {
 		return placed(s, err)
 	}
 	d.put(to, statement, s.View)
 	return nil
 }
 
-// alone returns the script with everything but one statement blanked out, so that positions are preserved.
-func (d *drafts) alone(s syntax.Statement) string {
-	blank := func(r rune) rune {
-		if r == '\n' {
-			return r
-		}
-		return ' '
-	}
-	at := s.At()
-	return strings.Map(blank, d.sql[:at.From]) + d.sql[at.From:at.To]
-}
-
 // check rejects a statement that defines a table or view which cannot be read or written.
-func (d *drafts) check(text, name string) error {
-	return d.service.options.Check(d.ctx, d.namespace, text+";\nDESCRIBE `"+strings.ReplaceAll(name, "`", "``")+"`", func(name string) (string, bool) {
+func (d *drafts) check(script *frontend.Script, name string) error {
+	return d.service.options.Check(d.ctx, d.namespace, script.Append(";\nDESCRIBE `"+strings.ReplaceAll(name, "`", "``")+"`"), func(name string) (string, bool) {
 		if c := d.changed[name]; c != nil {
 			return c.Statement, true
 		}

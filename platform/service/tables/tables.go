@@ -5,18 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
-	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -28,7 +28,7 @@ const mostTries = 5
 type Options struct {
 	Node *raftmeta.Node
 	// Check validates a definition, with drafts replacing the existing tables.
-	Check func(ctx context.Context, namespace, sql string, drafts func(name string) (statement string, found bool)) error
+	Check func(ctx context.Context, namespace string, script *frontend.Script, drafts func(name string) (statement string, found bool)) error
 	// Views lists the materialized views of a namespace. Typing is held from the check for a name conflict until the
 	// name is in the catalog.
 	Views  func(ctx context.Context, namespace string) ([]pipelines.View, error)
@@ -49,9 +49,9 @@ func New(o Options) *Service {
 }
 
 // Define executes a DDL script atomically.
-func (s *Service) Define(ctx context.Context, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
+func (s *Service) Define(ctx context.Context, namespace string, script *frontend.Script) (*weirv1.DefineTablesResponse, error) {
 	for try := 1; ; try++ {
-		d := &drafts{service: s, ctx: ctx, sql: r.GetSql(), namespace: topics.Namespace(r.GetNamespace()), view: s.options.Node.View(), changed: map[string]*catalog.TableChange{}}
+		d := &drafts{service: s, ctx: ctx, script: script, namespace: namespace, view: s.options.Node.View(), changed: map[string]*catalog.TableChange{}}
 		err := d.read()
 		if err == nil {
 			err = d.keep()
@@ -69,7 +69,7 @@ func (s *Service) Define(ctx context.Context, r *weirv1.DefineTablesRequest) (*w
 type drafts struct {
 	service   *Service
 	ctx       context.Context //nolint:containedctx // of the one call that it is made for
-	sql       string
+	script    *frontend.Script
 	namespace string
 	view      *catalog.State
 	changed   map[string]*catalog.TableChange
@@ -109,11 +109,12 @@ func (d *drafts) say(format string, args ...any) {
 
 // read processes all statements. It reports errors in them as a *pipelines.ProblemsError.
 func (d *drafts) read() error {
-	statements, errs := syntax.Parse(d.sql)
-	if err := syntax.CheckQualifiers(d.sql, sqlfile.NamespacesOf(d.view, d.namespace)); err != nil {
+	sql := d.script.SQL
+	errs := slices.Clone(sql.Errors)
+	if err := sql.CheckQualifiers(sqlfile.NamespacesOf(d.view, d.namespace)); err != nil {
 		errs = append(errs, err)
 	}
-	for _, s := range statements {
+	for _, s := range sql.Statements {
 		if len(errs) > 0 {
 			break
 		}
@@ -130,15 +131,9 @@ func (d *drafts) read() error {
 	}
 	bad := &pipelines.ProblemsError{}
 	for _, e := range errs {
-		bad.Problems = append(bad.Problems, pipelinespec.Problem{Pos: d.pos(e.From), Message: e.Message, Hint: e.Hint})
+		bad.Problems = append(bad.Problems, pipelinespec.Problem{Pos: sqlfile.Position(sql.Text, e.Span), Message: e.Message, Hint: e.Hint})
 	}
 	return bad
-}
-
-// pos converts an offset in the script to a line and column.
-func (d *drafts) pos(at int) pipelinespec.Pos {
-	before := d.sql[:min(at, len(d.sql))]
-	return pipelinespec.Pos{Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:]) + 1}
 }
 
 // keep writes all changes to the catalog atomically.
@@ -193,7 +188,7 @@ func (d *drafts) notes() (out []string) {
 			if d.changed[name] == nil {
 				continue
 			}
-			if err := d.service.options.Check(d.ctx, d.namespace, "DESCRIBE `"+t.Name+"`", nil); err != nil {
+			if err := d.service.options.Check(d.ctx, d.namespace, frontend.ParseSQL(nil, "DESCRIBE `"+t.Name+"`"), nil); err != nil {
 				out = append(out, fmt.Sprintf("view %s would become invalid: %s", t.Name, reason(err)))
 			}
 			break

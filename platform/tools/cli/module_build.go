@@ -13,15 +13,15 @@ import (
 
 // modulePaths returns the modules that a pipeline file references by path, as seen from the working directory. It
 // returns none if the file does not parse, because planning reports that error.
-func modulePaths(file string, text []byte) []string {
+func modulePaths(file string, script *frontend.Script) []string {
 	if file == "-" {
 		return nil
 	}
-	return modulePathsIn(filepath.Dir(file), text)
+	return modulePathsIn(filepath.Dir(file), script)
 }
 
-func modulePathsIn(dir string, text []byte) []string {
-	paths := frontend.ModulePaths(text)
+func modulePathsIn(dir string, script *frontend.Script) []string {
+	paths := script.ModulePaths()
 	for i, path := range paths {
 		if !filepath.IsAbs(path) {
 			paths[i] = filepath.Join(dir, filepath.FromSlash(path))
@@ -37,7 +37,7 @@ func (a *app) buildChanged(ctx context.Context, file string) error {
 	if err != nil {
 		return fmt.Errorf("read pipeline: %w", err)
 	}
-	for _, path := range modulePaths(file, text) {
+	for _, path := range modulePaths(file, frontend.Parse(nil, text)) {
 		m := modulebuild.Find(path)
 		if !m.Buildable() {
 			continue

@@ -50,11 +50,12 @@ func (a *app) readPipelineAs(ctx context.Context, path, name string) ([]byte, er
 // pushNamed pushes the module files that a pipeline file names, and returns their digests by module name. It also returns
 // the paths of the modules that have a source but have not been built.
 func (a *app) pushNamed(ctx context.Context, c *clients, file string, text []byte) (versions map[string]string, unbuilt []string, err error) {
-	if err := a.checkModuleFiles(ctx, c, file, text); err != nil {
+	script := frontend.Parse(nil, text)
+	if err := a.checkModuleFiles(ctx, c, file, script); err != nil {
 		return nil, nil, err
 	}
-	versions, processes := map[string]string{}, frontend.Processes(text)
-	for _, at := range modulePaths(file, text) {
+	versions, processes := map[string]string{}, script.Processes()
+	for _, at := range modulePaths(file, script) {
 		m := modulebuild.Find(at)
 		if _, err := os.Stat(at); errors.Is(err, fs.ErrNotExist) {
 			if m.Buildable() {
@@ -75,19 +76,19 @@ func (a *app) pushNamed(ctx context.Context, c *clients, file string, text []byt
 
 // checkModuleFiles rejects module files whose names collide, and warns about files that will not be pushed. It
 // also selects the namespace that the pipeline file names, because the server looks for the modules there.
-func (a *app) checkModuleFiles(ctx context.Context, c *clients, file string, text []byte) error {
-	if err := modulefile.CheckNames(filepath.Dir(file), frontend.ModulePaths(text)); err != nil {
+func (a *app) checkModuleFiles(ctx context.Context, c *clients, file string, script *frontend.Script) error {
+	if err := modulefile.CheckNames(filepath.Dir(file), script.ModulePaths()); err != nil {
 		return fail(ExitRefused, err, "a module is named after its file, without the directory and the extension")
 	}
-	if (a.namespace == "" || a.namespace == DefaultNamespace) && !frontend.IsSQL(text) {
-		if f, problems := frontend.Parse(text, nil); len(problems) == 0 && f.Namespace.Value != "" {
+	if (a.namespace == "" || a.namespace == DefaultNamespace) && !script.IsSQL() {
+		if f, problems := script.Pipeline(); len(problems) == 0 && f.Namespace.Value != "" {
 			a.namespace = f.Namespace.Value
 		}
 	}
 	if file == "-" {
-		a.warnOfUnpushedFiles(ctx, c, file, text)
+		a.warnOfUnpushedFiles(ctx, c, file, script)
 	}
-	for _, path := range modulePaths(file, text) {
+	for _, path := range modulePaths(file, script) {
 		name := planner.ModuleName(path)
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) && a.latestDigest(ctx, c, name) != "" {
 			a.caution(path+" was not found, so the server's latest version of module "+name+" is used",
@@ -98,8 +99,8 @@ func (a *app) checkModuleFiles(ctx context.Context, c *clients, file string, tex
 }
 
 // warnOfUnpushedFiles warns if a script whose modules are not pushed names a file that differs from the server's module.
-func (a *app) warnOfUnpushedFiles(ctx context.Context, c *clients, file string, text []byte) {
-	for _, path := range modulePathsIn(filepath.Dir(file), text) {
+func (a *app) warnOfUnpushedFiles(ctx context.Context, c *clients, file string, script *frontend.Script) {
+	for _, path := range modulePathsIn(filepath.Dir(file), script) {
 		name := planner.ModuleName(path)
 		local, err := modulefile.Digest(path)
 		if latest := a.latestDigest(ctx, c, name); latest != "" && (err != nil || local != latest) {
@@ -120,12 +121,13 @@ func (a *app) latestDigest(ctx context.Context, c *clients, name string) string 
 // localModules describes the modules that applying a file would push, so that the server can
 // plan the file with them without storing anything.
 func (a *app) localModules(ctx context.Context, c *clients, file string, text []byte) ([]*weirv1.LocalModule, error) {
-	if err := a.checkModuleFiles(ctx, c, file, text); err != nil {
+	script := frontend.Parse(nil, text)
+	if err := a.checkModuleFiles(ctx, c, file, script); err != nil {
 		return nil, err
 	}
 	var modules []*weirv1.LocalModule
-	processes := frontend.Processes(text)
-	for _, path := range modulePaths(file, text) {
+	processes := script.Processes()
+	for _, path := range modulePaths(file, script) {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 			continue // apply would use the version on the server
 		}

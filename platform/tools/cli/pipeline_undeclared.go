@@ -21,7 +21,7 @@ const maxSuggestedTables = 8
 // a SQL script uses without declaring them. Only reading with inferred columns requires no declaration.
 func (a *app) refusedPipeline(ctx context.Context, c *clients, path string, text []byte, err error) error {
 	refused := a.refusedFile(path, text, err)
-	undeclared := frontend.UndeclaredTables(text)
+	undeclared := frontend.Parse(nil, text).UndeclaredTables()
 	if connect.CodeOf(err) != connect.CodeInvalidArgument || len(undeclared) == 0 {
 		return refused
 	}

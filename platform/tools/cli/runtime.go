@@ -102,8 +102,9 @@ func (a *app) ensureRuntimes(ctx context.Context, pipeline string) error {
 	if info, err := os.Stat(pipeline); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
 		text, _ = a.readPipeline(ctx, pipeline) // the caller reports an unreadable file
 	}
-	processes := frontend.Processes(text)
-	for _, module := range modulePaths(pipeline, text) {
+	script := frontend.Parse(nil, text)
+	processes := script.Processes()
+	for _, module := range modulePaths(pipeline, script) {
 		if processes[planner.ModuleName(module)] != nil {
 			continue
 		}

@@ -66,14 +66,15 @@ To run several statements in one pipeline, use weir pipeline apply FILE.sql.`,
 				return err
 			}
 			a.sqlFile = file
-			if !follow && frontend.Definitions(text) != nil {
+			script := frontend.ParseSQL(nil, text)
+			if !follow && script.Definitions() != nil {
 				return a.defineTables(cmd.Context(), c, "", text)
 			}
-			for i, question := range frontend.SplitQueries(text) {
+			for i, question := range script.SplitQueries() {
 				if i > 0 && o == formatTable {
 					fmt.Fprintln(a.env.Stdout)
 				}
-				if err := a.runSQL(cmd, c, &weirv1.RunQueryRequest{Namespace: a.namespace, Sql: question, Follow: follow}, o); err != nil {
+				if err := a.runSQL(cmd, c, question, follow, o); err != nil {
 					return err
 				}
 			}
@@ -129,14 +130,14 @@ func terminal(r io.Reader) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-func (a *app) runSQL(cmd *cobra.Command, c *clients, r *weirv1.RunQueryRequest, o outputFormat) error {
-	text := r.GetSql()
-	if frontend.InsertsValues(text) {
+func (a *app) runSQL(cmd *cobra.Command, c *clients, script *frontend.Script, follow bool, o outputFormat) error {
+	text := script.SQL.Text
+	if script.InsertsValues() {
 		return a.insertValues(cmd.Context(), c, text)
 	}
-	a.warnOfUnpushedFiles(cmd.Context(), c, a.sqlFile, []byte(text))
+	a.warnOfUnpushedFiles(cmd.Context(), c, a.sqlFile, script)
 	var read, left atomic.Uint64
-	r.After, r.Progress = a.sqlAfter, a.env.ErrTerminal && !r.GetFollow()
+	r := &weirv1.RunQueryRequest{Namespace: a.namespace, Sql: text, Follow: follow, After: a.sqlAfter, Progress: a.env.ErrTerminal && !follow}
 	working := a.startProgress(func(elapsed time.Duration) string {
 		line := "read " + count(read.Load()) + " records"
 		if n := left.Load(); n > 0 {

@@ -15,7 +15,6 @@ import (
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
-	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/tools/cli/lineeditor"
@@ -161,7 +160,9 @@ var lasting = map[string]bool{"CREATE": true, "SET": true, "DROP": true, "ALTER"
 // run executes one statement. A table definition or a setting is validated by the server immediately, and then kept for
 // later statements.
 func (s *session) run(text string) bool {
-	if text = frontend.WithSessionDrops(s.kept, text); frontend.DefinesInSession(s.kept, text) {
+	earlier := frontend.ParseSQL(nil, s.kept)
+	script := frontend.ParseSQL(nil, text).WithSessionDrops(earlier)
+	if text = script.SQL.Text; script.DefinesInSession(earlier) {
 		return s.define(text)
 	}
 	if !isLasting(text) {
@@ -172,7 +173,7 @@ func (s *session) run(text string) bool {
 		return false
 	}
 	s.hold(text)
-	if statements, _ := syntax.Parse(text); len(statements) == 1 {
+	if statements := script.SQL.Statements; len(statements) == 1 {
 		if v, ok := statements[0].(*syntax.CreateView); ok && v.Materialized {
 			s.app.caution("this view exists only in the current session, and no pipeline maintains it", "to keep it, use CREATE PERSISTENT MATERIALIZED VIEW")
 		}
@@ -224,20 +225,20 @@ func (s *session) hold(statement string) {
 func (s *session) ask(text string, show bool) bool {
 	ctx, cancel := signal.NotifyContext(s.cmd.Context(), os.Interrupt, syscall.SIGTERM)
 	defer cancel()
-	full := s.kept + text
+	full := frontend.ParseSQL(nil, s.kept+text)
 	s.app.before = strings.Count(s.kept, "\n")
 	var err error
 	if show {
 		cmd := *s.cmd
 		cmd.SetContext(ctx)
-		err = s.app.runSQL(&cmd, s.c, &weirv1.RunQueryRequest{Namespace: s.app.namespace, Sql: full}, s.format)
+		err = s.app.runSQL(&cmd, s.c, full, false, s.format)
 	} else {
-		s.names, err = s.rows(full)
+		s.names, err = s.rows(full.SQL.Text)
 	}
 	switch {
 	case err == nil:
 		return true
-	case ctx.Err() != nil && (errors.Is(err, context.Canceled) || !frontend.InsertsValues(full)): // an INSERT reports its outcome
+	case ctx.Err() != nil && (errors.Is(err, context.Canceled) || !full.InsertsValues()): // an INSERT reports its outcome
 		fmt.Fprintln(s.app.env.Stderr, "canceled")
 	default:
 		s.report(err)

@@ -43,7 +43,7 @@ func fileOf(t *task) string { return string(frontend.Named([]byte(t.Spec.File), 
 func (*pipelineKind) target(t *task) (namespace, name string) {
 	namespace = cmp.Or(t.Spec.Namespace, defaultNamespace)
 	if text := []byte(t.Spec.File); namespace == defaultNamespace && !frontend.IsSQL(text) {
-		file, problems := frontend.Parse(text, nil)
+		file, problems := frontend.Parse(nil, text).Pipeline()
 		if len(problems) > 0 {
 			return cmp.Or(t.own.Namespace, namespace), t.Metadata.Name // validate rejects the file
 		}

@@ -58,7 +58,7 @@ type project struct {
 }
 
 // open reads a pipeline file and the modules that it names by path. Modules
-// says where others are, by name. For mayStream, see frontend.ParseLocal.
+// says where others are, by name. For mayStream, see frontend.Script.CompileLocal.
 func open(ctx context.Context, path string, paths map[string]string, mayStream bool) (*project, error) {
 	var text []byte
 	var err error
@@ -70,27 +70,27 @@ func open(ctx context.Context, path string, paths map[string]string, mayStream b
 	if err != nil {
 		return nil, fmt.Errorf("read pipeline: %w", err)
 	}
-	text = frontend.OfFile(text, path)
+	meter := budget.New(ctx, memory.NewRoot(memory.Budget(memory.DefaultLimit()))) // nothing else runs during planning
+	script := frontend.Parse(meter, frontend.OfFile(text, path))
 	describe := func(kind string, options json.RawMessage) (connector.Description, error) {
 		return connectors.Describe(ctx, connectors.Environment{}, jetstream.DefaultNamespace, kind, options)
 	}
 	if mayStream { // otherwise supplied rows replace the databases
-		text = frontend.CollatedSources(text, describe)
+		script = script.CollatedSources(describe)
 	}
-	text, problems := frontend.Inferred(text, describe)
+	script, problems := script.Inferred(describe)
 	if len(problems) > 0 {
 		return nil, &ProblemsError{path, problems}
 	}
-	meter := budget.New(ctx, memory.NewRoot(memory.Budget(memory.DefaultLimit()))) // nothing else runs during planning
 	discard := meter.Scope()
-	f, problems, err := frontend.ParseLocal(meter, text, mayStream)
+	f, problems, err := script.CompileLocal(meter, mayStream)
 	if err != nil {
 		return nil, fmt.Errorf("plan %s: %w", path, err)
 	}
-	if len(problems) > 0 && !frontend.OmitsTypes(text) {
+	if len(problems) > 0 && !script.OmitsTypes() {
 		return nil, &ProblemsError{path, problems}
 	}
-	files := frontend.ModulePaths(text)
+	files := script.ModulePaths()
 	if f != nil {
 		files = f.ModulePaths()
 	}
@@ -98,13 +98,13 @@ func open(ctx context.Context, path string, paths map[string]string, mayStream b
 	if err != nil {
 		return nil, err
 	}
-	p := &project{dir: filepath.Dir(path), isSQL: frontend.IsSQL(text), file: f, meter: meter, host: host, modules: modules.New(host, memblob.New(memblob.Options{})), known: map[string]planner.Module{}}
-	if err := errors.Join(p.load(ctx, files, paths, frontend.Processes(text)), p.loadInline(ctx, path, text)); err != nil {
+	p := &project{dir: filepath.Dir(path), isSQL: script.IsSQL(), file: f, meter: meter, host: host, modules: modules.New(host, memblob.New(memblob.Options{})), known: map[string]planner.Module{}}
+	if err := errors.Join(p.load(ctx, files, paths, script.Processes()), p.loadInline(ctx, path, script)); err != nil {
 		return nil, errors.Join(err, p.close())
 	}
-	if frontend.OmitsTypes(text) { // the modules know it
+	if script.OmitsTypes() { // the modules know it
 		discard()
-		p.file, problems, err = frontend.ParseLocal(meter, frontend.Typed(text, p.Module), mayStream)
+		p.file, problems, err = script.Typed(p.Module).CompileLocal(meter, mayStream)
 		if err := planningError(path, problems, err); err != nil {
 			return nil, errors.Join(err, p.close())
 		}
@@ -165,8 +165,8 @@ func (p *project) read(ctx context.Context, file string, inProcess bool) ([]byte
 }
 
 // loadInline loads the inline functions of a pipeline file.
-func (p *project) loadInline(ctx context.Context, path string, text []byte) error {
-	for _, f := range frontend.InlineFunctions(text) {
+func (p *project) loadInline(ctx context.Context, path string, script *frontend.Script) error {
+	for _, f := range script.InlineFunctions() {
 		wasm, assets, err := modulefile.FromSource(f.File, f.Source)
 		if err == nil {
 			err = p.push(ctx, f.Module, wasm, assets)

@@ -19,7 +19,7 @@ func TestEveryQueryIsAPipeline(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		f, problems := frontend.Parse([]byte(text), nil)
+		f, problems := frontend.Parse(nil, []byte(text)).Pipeline()
 		if len(problems) > 0 {
 			t.Errorf("%s: %v in\n%s", name, problems, text)
 			continue

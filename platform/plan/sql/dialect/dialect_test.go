@@ -50,7 +50,8 @@ func TestResolvedQueriesEqualTheirFlinkForms(t *testing.T) {
 		`SELECT x + 1 AS rows FROM t GROUP BY rows`:                                                                                           "SELECT x + 1 AS `rows` FROM t GROUP BY x + 1",
 		`SELECT 1 WHERE city = $2 AND n > $1 AND $3`:                                                                                          "SELECT 1 WHERE city = 'two' AND n > CAST('1' AS INT) AND NULL",
 	} {
-		want, errs := syntax.Parse(flink)
+		script := syntax.Parse(nil, flink)
+		want, errs := script.Statements, script.Errors
 		if got, err := resolve(t, in); err != nil || len(errs) > 0 {
 			t.Errorf("%s: %v, %v", in, err, errs)
 		} else if digest(got.Statement) != digest(want[0]) {

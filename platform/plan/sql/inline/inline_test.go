@@ -9,7 +9,8 @@ import (
 )
 
 func translate(sql string) (Script, *syntax.Error) {
-	statements, errs := syntax.Parse(sql)
+	script := syntax.Parse(nil, sql)
+	statements, errs := script.Statements, script.Errors
 	if len(errs) > 0 {
 		return Script{}, errs[0]
 	}

@@ -70,7 +70,7 @@ func TestPostgresOperatorsHaveNames(t *testing.T) {
 		if treeOf(t, PostgreSQL, "SELECT "+sql) != Text(&Subquery{Query: &Query{Body: &Select{Items: []Item{{Value: want}}}}}) {
 			t.Errorf("%s has another tree", sql)
 		}
-		if _, errs := Parse("SELECT " + sql); len(errs) == 0 {
+		if errs := Parse(nil, "SELECT "+sql).Errors; len(errs) == 0 {
 			t.Errorf("Flink's dialect accepts %s", sql)
 		}
 	}
@@ -113,12 +113,12 @@ func TestAParsedStatementIsChargedToTheMeter(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	script, errs := Parse(parsed.Script("SET 'a' = 'b';"))
-	if len(errs) > 0 || len(script) != 2 || !slices.Equal(Reads(script[1]), []string{"a", "b c"}) {
-		t.Fatalf("got %v, %v", script, errs)
+	script := parsed.Script("SET 'a' = 'b';")
+	if len(script.Errors) > 0 || len(script.Statements) != 2 || !slices.Equal(Reads(script.Statements[1]), []string{"a", "b c"}) {
+		t.Fatalf("got %v, %v", script.Statements, script.Errors)
 	}
 	meter := budget.New(context.Background(), nil)
-	if err := budget.Run(func() { parsed.Substitute(script, meter) }); err != nil || script[1] != parsed.Statement || meter.Steps() < 2*items {
+	if err := budget.Run(func() { script.Charge(meter) }); err != nil || script.Statements[1] != parsed.Statement || meter.Steps() < 2*items {
 		t.Errorf("got %v after %d steps", err, meter.Steps())
 	}
 }

@@ -36,7 +36,7 @@ func (p *parser) definedQuery() *Query {
 		s.tokens[i].To += offset
 	}
 	s.Text, s.Offset = p.source[:offset+len(s.Text)], 0
-	s.script = &parser{aggregates: maps.Clone(p.aggregates), catalogs: maps.Clone(p.catalogs), databases: p.databases}
+	s.script = &scriptState{aggregates: maps.Clone(p.aggregates), catalogs: maps.Clone(p.catalogs), databases: p.databases}
 	parsed, err := s.Parse(nil)
 	if err != nil {
 		panic(err)

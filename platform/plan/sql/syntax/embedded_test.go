@@ -27,7 +27,7 @@ func FuzzTranslate(f *testing.F) {
 			if !strings.HasPrefix(s.Text[out.Origin:], out.Text[out.Query.From:out.Query.To]) {
 				t.Errorf("the query of %q is not in %q", s.Text, out.Text)
 			}
-			if statements, errs := Parse(out.Text); out.Origin > 0 && len(errs) == 0 && len(statements) != 1 {
+			if script := Parse(nil, out.Text); out.Origin > 0 && len(script.Errors) == 0 && len(script.Statements) != 1 {
 				t.Errorf("%q has %d statements", out.Text, len(statements))
 			}
 		}
@@ -42,7 +42,8 @@ func TestScansRespectsTheScopeOfWithTables(t *testing.T) {
 		"SELECT * FROM (WITH a AS (TABLE b) TABLE a), a":        "a b",
 		`INSERT INTO t POSTGRESQL $$ select x::int from "A" $$`: "A",
 	} {
-		statements, errs := Parse(sql)
+		script := Parse(nil, sql)
+		statements, errs := script.Statements, script.Errors
 		if len(errs) > 0 {
 			t.Fatal(sql, errs)
 		}

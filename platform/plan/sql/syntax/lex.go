@@ -44,9 +44,12 @@ type token struct {
 const minTokens = 32
 
 // lex splits a script into tokens. The last token marks the end.
-func lex(s string, d Dialect) []token {
+func lex(s string, d Dialect) []token { return (&lexer{s: s, dialect: d}).rest() }
+
+// rest returns the remaining tokens.
+func (l *lexer) rest() []token {
 	// Only lists make a script long, and growing the slice would take most of the time to read them.
-	l := lexer{s: s, dialect: d, tokens: make([]token, 0, min(2*strings.Count(s, ","), 4*MaxInValues)+minTokens)}
+	l.tokens = make([]token, 0, min(2*strings.Count(l.s[l.at:], ","), 4*MaxInValues)+minTokens)
 	for {
 		l.blanks()
 		t := l.next()
@@ -58,11 +61,12 @@ func lex(s string, d Dialect) []token {
 }
 
 type lexer struct {
-	s       string
-	dialect Dialect
-	at      int
-	hint    bool // in a hint, which ends as a comment does
-	tokens  []token
+	s         string
+	dialect   Dialect
+	at        int
+	hint      bool // in a hint, which ends as a comment does
+	inComment bool // a comment is not terminated
+	tokens    []token
 }
 
 // blanks skips white space and comments.
@@ -88,6 +92,7 @@ func (l *lexer) blanks() {
 		case strings.HasPrefix(rest, "/*") && !strings.HasPrefix(rest, "/*+"):
 			end := strings.Index(rest[2:], "*/")
 			if end < 0 {
+				l.inComment = true
 				return // the following tokens report it
 			}
 			l.at += end + 4

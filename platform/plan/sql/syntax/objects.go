@@ -25,6 +25,14 @@ func Mentions(script string) []Object {
 	return mentions(lex(script, Flink), Flink)
 }
 
+// Mentions is like the function Mentions for the statements in Flink's dialect.
+func (s *Script) Mentions() []Object {
+	if s.base == nil {
+		return mentions(s.tokens, Flink)
+	}
+	return append(s.base.Mentions(), mentions(s.tokens, Flink)...)
+}
+
 // Mentions is like the function Mentions for a parsed statement, which can be nil.
 func (p *Parsed) Mentions() []Object {
 	if p == nil {

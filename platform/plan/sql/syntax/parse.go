@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/weirstream/weir/platform/plan/sql/budget"
 )
 
 // MaxTextBytes is the maximum size of a SQL script, and MaxDepth is its maximum nesting depth.
@@ -30,42 +28,6 @@ func (e *Error) Error() string {
 	return e.Message + "; " + e.Hint
 }
 
-// Parse parses statements. After an error it continues at the next semicolon, so it can report
-// several errors.
-func Parse(s string) ([]Statement, []*Error) { return ParseMetered(s, nil) }
-
-// tokenBytes estimates the memory of a token and its part of the syntax tree.
-const tokenBytes = 160
-
-// ParseMetered is like Parse, and charges the syntax tree to a meter.
-func ParseMetered(s string, meter *budget.Meter) ([]Statement, []*Error) {
-	if len(s) > MaxTextBytes {
-		return nil, []*Error{{Message: fmt.Sprintf("the script is %d bytes long, but the limit is %d", len(s), MaxTextBytes), Hint: "split the script into several pipelines"}}
-	}
-	p := &parser{source: s, tokens: lex(s, Flink)}
-	meter.Hold(len(p.tokens), tokenBytes)
-	return p.script()
-}
-
-func (p *parser) script() (out []Statement, errs []*Error) {
-	out, errs = p.declarations()
-	for p.here().kind != atEnd {
-		if p.is(";") || p.atDeclaration() {
-			p.skip()
-			continue
-		}
-		p.qualifiers.startStatement()
-		statement, err := p.one(p.statement)
-		if err != nil {
-			errs = append(errs, err)
-			p.skip()
-			continue
-		}
-		out = append(out, statement)
-	}
-	return out, errs
-}
-
 // ParseExpr parses a single expression, such as a condition in a pipeline file.
 func ParseExpr(s string) (Expr, *Error) {
 	if len(s) > MaxTextBytes {
@@ -82,6 +44,8 @@ func ParseExpr(s string) (Expr, *Error) {
 }
 
 type parser struct {
+	scriptState
+
 	dialect Dialect
 	source  string
 	tokens  []token
@@ -89,21 +53,16 @@ type parser struct {
 	depth   int
 	closes  []int // see closing
 
-	optionLists map[int][]Option // by position; nil except in OptionLists
+	statementStart    int  // the offset of the current statement of a script
+	ignoresPersistent bool // see Script.Excerpt
 
-	repeated, height, joinCount int // see limits.go
+	height, joinCount int // see limits.go
 
 	flat, ambiguous bool // see Source.Flat and Parsed.Ambiguous
 
 	recovers  bool       // see recovery.go
 	completed []Expr     // the expressions that are not yet part of a larger one, if the parser recovers
 	arguments []Argument // see Source.Parse
-
-	// aggregates contains the aggregate UDFs that the script has declared so far, by uppercase name.
-	aggregates map[string]*CreateFunction
-	databases  databases
-	catalogs   map[string]*Catalog
-	qualifiers *qualifierCheck // nil outside CheckQualifiers
 }
 
 // one parses a statement. It recovers the *Error with which productions panic.

@@ -103,7 +103,7 @@ func (p *parser) useDatabase(from Span) Statement {
 }
 
 // tablePath reads the name of a table or a view. In a script that creates no database, qualifiers select nothing; see
-// CheckQualifiers.
+// Script.CheckQualifiers.
 func (p *parser) tablePath(what string) []Name { return p.targetPath(what, referenced) }
 
 // targetPath is tablePath for any use of the table.
@@ -113,7 +113,7 @@ func (p *parser) targetPath(what string, use tableUse) []Name {
 		return c.catalogPath(path)
 	}
 	if p.databases.declared == nil {
-		p.qualifiers.add(path, use)
+		p.tableNames = append(p.tableNames, tableName{path, use, p.statementStart})
 		return path
 	}
 	database := p.currentDatabase()

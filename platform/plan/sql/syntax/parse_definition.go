@@ -28,6 +28,9 @@ func (p *parser) persistable(rest func() Statement) Statement {
 		panic(p.unexpected("the kind of an object"))
 	}
 	s := rest()
+	if p.ignoresPersistent {
+		return s
+	}
 	return &Persistent{sentence{s.At()}, s}
 }
 

@@ -1,10 +1,5 @@
 package syntax
 
-import (
-	"maps"
-	"slices"
-)
-
 // joinHints select a join strategy. Weir has only one, and they do not change results.
 var joinHints = map[string]bool{"BROADCAST": true, "SHUFFLE_HASH": true, "SHUFFLE_MERGE": true, "NEST_LOOP": true, "MULTI_JOIN": true, "LOOKUP": true}
 
@@ -61,18 +56,9 @@ func (p *parser) options() []Option {
 		}
 	}
 	p.expect(")")
-	if p.optionLists != nil {
-		p.optionLists[all[0].From] = all
+	if p.optionLists == nil {
+		p.optionLists = map[int][]Option{}
 	}
+	p.optionLists[all[0].From] = all
 	return all
-}
-
-// OptionLists returns the options of every WITH clause, ALTER statement and hint of a script, in order.
-func OptionLists(script string) (lists [][]Option) {
-	p := &parser{source: script, tokens: lex(script, Flink), optionLists: map[int][]Option{}}
-	p.script()
-	for _, from := range slices.Sorted(maps.Keys(p.optionLists)) {
-		lists = append(lists, p.optionLists[from])
-	}
-	return lists
 }

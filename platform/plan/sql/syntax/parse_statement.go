@@ -68,7 +68,7 @@ func (p *parser) statement() Statement {
 		view := p.tokens[p.at-1].is("VIEW")
 		name := p.tablePath("a table")
 		return &Look{sentence: at(), What: "CREATE", Name: name, View: view}
-	case p.is("DESCRIBE") && (p.ahead(1).is("CATALOG") || p.ahead(1).is("JOB")) && p.ahead(2).kind != atEnd:
+	case p.is("DESCRIBE") && (p.ahead(1).is("CATALOG") || p.ahead(1).is("JOB")) && p.ahead(2).kind != atEnd && !p.ahead(2).is(";"):
 		return p.other(from)
 	case p.eat("DESCRIBE"), p.eat("DESC"), p.eat("SHOW", "COLUMNS", "FROM"), p.eat("SHOW", "COLUMNS", "IN"):
 		l := &Look{What: "COLUMNS", Name: p.tablePath("a table")}

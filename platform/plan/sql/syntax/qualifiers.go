@@ -14,14 +14,26 @@ type Namespaces struct {
 
 // CheckQualifiers returns an error for the first table name whose qualifier cannot be ignored, because it names another
 // namespace, starts the name of a topic, distinguishes two tables, or is only in the destination of an INSERT. Others are accepted,
-// so that scripts written for Flink's catalogs work. Syntax errors are left to Parse.
-func CheckQualifiers(script string, namespaces Namespaces) *Error {
-	if len(script) > MaxTextBytes || !strings.Contains(script, ".") {
-		return nil
-	}
+// so that scripts written for Flink's catalogs work.
+func (s *Script) CheckQualifiers(namespaces Namespaces) *Error {
 	c := &qualifierCheck{Namespaces: namespaces, qualified: map[string][]Name{}, definitions: map[string][]Name{}}
-	(&parser{source: script, tokens: lex(script, Flink), qualifiers: c}).script()
+	statement := 0
+	for _, name := range s.state.tableNames {
+		if name.statement != statement {
+			statement, c.target = name.statement, nil
+		}
+		if c.add(name.path, name.use); c.err != nil {
+			break
+		}
+	}
 	return c.err
+}
+
+// tableName is an occurrence of a table's name that no catalog or database of the script resolves.
+type tableName struct {
+	path      []Name
+	use       tableUse
+	statement int // the offset of its statement
 }
 
 // tableUse is what a statement does with a table.
@@ -33,7 +45,7 @@ const (
 	written
 )
 
-// qualifierCheck receives the table names of a script. Its methods do nothing if it is nil.
+// qualifierCheck receives the table names of a script.
 type qualifierCheck struct {
 	Namespaces
 	qualified   map[string][]Name // the longest qualified name of each table
@@ -42,16 +54,7 @@ type qualifierCheck struct {
 	err         *Error
 }
 
-func (c *qualifierCheck) startStatement() {
-	if c != nil {
-		c.target = nil
-	}
-}
-
 func (c *qualifierCheck) add(path []Name, use tableUse) {
-	if c == nil || c.err != nil {
-		return
-	}
 	table := path[len(path)-1].Text
 	undeclared := use != created && c.definitions[table] == nil
 	for _, q := range path[:len(path)-1] {

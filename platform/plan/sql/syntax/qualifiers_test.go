@@ -26,7 +26,7 @@ func TestQualifiersThatCannotBeIgnored(t *testing.T) {
 		"INSERT INTO prod.t VALUES (1); SELECT staging.x FROM t AS staging":     "",
 		"CREATE DATABASE staging; SELECT * FROM staging.t, default_database.t":  "",
 	} {
-		if err := CheckQualifiers(script, namespaces); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Message, want) {
+		if err := Parse(nil, script).CheckQualifiers(namespaces); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Message, want) {
 			t.Errorf("%s: got %v, want %q", script, err, want)
 		}
 	}

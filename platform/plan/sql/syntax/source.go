@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
-
-	"github.com/weirstream/weir/platform/plan/sql/budget"
 )
 
 // MaxParameters is the maximum number of parameters of a Source, as in PostgreSQL's protocol.
@@ -24,10 +21,10 @@ type Source struct {
 	Parameters int
 
 	dialect Dialect
-	tokens  []token // the last one is the end
-	table   bool    // the tokens are the table and the columns of COPY
-	flat    bool    // see Flat
-	script  *parser // the declarations that precede an embedded query, or nil
+	tokens  []token      // the last one is the end
+	table   bool         // the tokens are the table and the columns of COPY
+	flat    bool         // see Flat
+	script  *scriptState // the declarations that precede an embedded query, or nil
 }
 
 // Flat returns the statement of PostgreSQL's dialect with Flink's precedence: all comparisons and predicates, including ~~,
@@ -105,19 +102,20 @@ func argument(arguments []Argument, t *token) Argument {
 // Parsed is a parsed Source. The caller owns the tree and can change it.
 type Parsed struct {
 	Statement Statement
+	// Source is the text that the spans of the statement refer to.
+	Source string
 	// Bytes is the length of the statement, in which each parameter counts with the length of its argument.
 	Bytes int
 	// Ambiguous is set if the tree of Source.Flat can differ from this one.
 	Ambiguous bool
 
-	length int // of the source
-	lexed  []token
+	lexed []token
 }
 
 // Parse parses the statement. Parameters become their arguments, or a Placeholder if arguments is nil.
 func (s *Source) Parse(arguments []Argument) (*Parsed, *Error) {
 	p := s.parser()
-	out := &Parsed{Bytes: len(s.Text), length: len(s.Text), lexed: s.tokens}
+	out := &Parsed{Bytes: len(s.Text), Source: s.Text, lexed: s.tokens}
 	if p.arguments = arguments; arguments != nil && s.Parameters > 0 {
 		p.tokens = slices.Clone(s.tokens)
 		for i := range p.tokens {
@@ -154,26 +152,4 @@ func (s *Source) parser() *parser {
 		p.aggregates, p.catalogs, p.databases = s.script.aggregates, s.script.catalogs, s.script.databases
 	}
 	return p
-}
-
-// Script returns a Flink script for the steps of planning that work on text, such as adding the definitions of persistent
-// tables. Its first line is blank and as long as the source, so that a column in it is a byte of the source. The preamble
-// follows, and then a query that reads the same tables as the statement. Substitute replaces that query.
-func (p *Parsed) Script(preamble string) string {
-	var b strings.Builder
-	b.WriteString(strings.Repeat(" ", p.length) + "\n" + preamble + " VALUES 1")
-	for _, table := range Reads(p.Statement) {
-		b.WriteString(" UNION TABLE " + quotedName(Name{Text: table}))
-	}
-	return b.String()
-}
-
-// Substitute puts the statement in the place of the query of its Script, and charges its tree to a meter.
-func (p *Parsed) Substitute(script []Statement, meter *budget.Meter) {
-	meter.Hold(len(p.lexed), tokenBytes)
-	for i, s := range script {
-		if _, query := s.(*Show); query {
-			script[i] = p.Statement
-		}
-	}
 }

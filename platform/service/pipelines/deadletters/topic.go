@@ -50,9 +50,9 @@ func (s *Service) declaredTopic(ctx context.Context, file catalog.Digest) (strin
 	if err != nil {
 		return "", fmt.Errorf("cannot read the pipeline file: %w", err)
 	}
-	if text = migrate.Text(text); frontend.IsSQL(text) { // today's compiler can reject the queries of a stored script
-		name = strings.Clone(sqlfile.Settings(string(text), nil).DeadLetters.Value)
-	} else if f, _ := frontend.Parse(text, nil); f != nil {
+	if script := frontend.Parse(nil, migrate.Text(text)); script.IsSQL() { // today's compiler can reject the queries of a stored script
+		name = strings.Clone(sqlfile.Settings(script.SQL.Statements, nil).DeadLetters.Value)
+	} else if f, _ := script.Pipeline(); f != nil {
 		name = strings.Clone(f.DeadLetters.Value)
 	}
 	c.mu.Lock()

@@ -7,6 +7,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -15,11 +16,11 @@ import (
 
 // Validate checks a pipeline file without changing anything.
 func (s *Service) Validate(ctx context.Context, r *weirv1.ValidatePipelineRequest) (*weirv1.ValidatePipelineResponse, error) {
-	ctx, err := s.withUnpushedModules(ctx, r.GetNamespace(), r.GetFile(), r.GetLocalModules())
+	ctx, script, err := s.parseUnpushed(ctx, r.GetNamespace(), r.GetFile(), r.GetLocalModules())
 	if err != nil {
 		return nil, fmt.Errorf("validate pipeline: %w", err)
 	}
-	p, err := s.planText(ctx, r.GetNamespace(), r.GetFile())
+	p, err := s.planScript(ctx, r.GetNamespace(), script)
 	var bad *pipelines.ProblemsError
 	if errors.As(err, &bad) {
 		return &weirv1.ValidatePipelineResponse{Name: bad.Pipeline, Problems: pipelines.Problems(bad.Problems)}, nil
@@ -34,9 +35,24 @@ func (s *Service) Validate(ctx context.Context, r *weirv1.ValidatePipelineReques
 	return out, nil
 }
 
-// withUnpushedModules lets a plan that is not applied use the client's modules and the file's inline functions.
-func (s *Service) withUnpushedModules(ctx context.Context, namespace, file string, local []*weirv1.LocalModule) (context.Context, error) {
-	return pipelines.WithLocalModules(ctx, append(s.InlineModules(topics.Namespace(namespace), []byte(file)), local...))
+// parseUnpushed parses a file for a plan that is not applied. In the returned context, the plan can use the client's modules and
+// the file's inline functions.
+func (s *Service) parseUnpushed(ctx context.Context, namespace, file string, local []*weirv1.LocalModule) (context.Context, *frontend.Script, error) {
+	script, err := s.parse(ctx, namespace, file)
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, err = pipelines.WithLocalModules(ctx, append(s.InlineModules(topics.Namespace(namespace), script), local...))
+	return ctx, script, err
+}
+
+// parseAndPush parses a file, and pushes the modules of its inline functions.
+func (s *Service) parseAndPush(ctx context.Context, namespace, file string) (*frontend.Script, error) {
+	script, err := s.parse(ctx, namespace, file)
+	if err != nil {
+		return nil, err
+	}
+	return script, s.PushInlineFunctions(ctx, topics.Namespace(namespace), script)
 }
 
 // PlanFile returns the job graph and the namespace of a pipeline file. It reports errors in the file as a
@@ -50,7 +66,15 @@ func (s *Service) PlanFile(ctx context.Context, namespace, text string) (of stri
 }
 
 func (s *Service) planText(ctx context.Context, namespace, text string) (*plan, error) {
-	d, err := s.resolve(ctx, namespace, text, "", replanning{})
+	script, err := s.parse(ctx, namespace, text)
+	if err != nil {
+		return nil, err
+	}
+	return s.planScript(ctx, namespace, script)
+}
+
+func (s *Service) planScript(ctx context.Context, namespace string, script *frontend.Script) (*plan, error) {
+	d, err := s.resolve(ctx, namespace, script, "", replanning{})
 	if err != nil {
 		return nil, err
 	}
@@ -64,12 +88,12 @@ func (s *Service) Diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*wei
 }
 
 func (s *Service) diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*weirv1.DiffPipelineResponse, error) {
-	ctx, err := s.withUnpushedModules(ctx, r.GetNamespace(), r.GetFile(), r.GetLocalModules())
+	ctx, script, err := s.parseUnpushed(ctx, r.GetNamespace(), r.GetFile(), r.GetLocalModules())
 	if err != nil {
 		return nil, err
 	}
 	options := planOptions{canary: int(r.GetCanary())}
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), replanning{replan: r.GetReplan()})
+	d, err := s.resolve(ctx, r.GetNamespace(), script, r.GetFromSavepoint(), replanning{replan: r.GetReplan()})
 	if id := r.GetFromSavepoint(); id != "" && err == nil {
 		options.canary = 0
 		d, err = s.fromSavepoint(ctx, d, id, catalog.PositionsKeep)
@@ -93,20 +117,26 @@ func (s *Service) diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*wei
 // Apply creates a pipeline or a new revision of it. If the autoscaler changes the parallelism concurrently, the file is
 // planned again for the new parallelism.
 func (s *Service) Apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
-	if err := s.PushInlineFunctions(ctx, topics.Namespace(r.GetNamespace()), []byte(r.GetFile())); err != nil {
+	script, err := s.parseAndPush(ctx, r.GetNamespace(), r.GetFile())
+	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}
+	return s.applyScript(ctx, r, script)
+}
+
+// applyScript is Apply for a request whose file parseAndPush has parsed.
+func (s *Service) applyScript(ctx context.Context, r *weirv1.ApplyPipelineRequest, script *frontend.Script) (*weirv1.ApplyPipelineResponse, error) {
 	ctx = context.WithValue(ctx, moduleVersionsKey{}, r.GetModuleVersions())
 	for {
-		out, err := s.apply(ctx, r)
+		out, err := s.apply(ctx, r, script)
 		if !errors.Is(err, errMoved) {
 			return out, err
 		}
 	}
 }
 
-func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
-	definition, err := s.resolveRequest(ctx, r)
+func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest, script *frontend.Script) (*weirv1.ApplyPipelineResponse, error) {
+	definition, err := s.resolveRequest(ctx, r, script)
 	if err != nil {
 		return nil, err
 	}

@@ -171,7 +171,9 @@ func (s *Service) storePlan(ctx context.Context, p *plan, final storedGraph, sta
 	}
 	return together(
 		func() error { return s.PutObject(ctx, objects.Graph(final.digest), final.encoded) },
-		func() error { return about("store pipeline file", s.PutObject(ctx, objects.File(p.spec), p.text)) },
+		func() error {
+			return about("store pipeline file", s.PutObject(ctx, objects.File(p.spec), p.script.Text()))
+		},
 		func() error { // another version may have stored another plan for the same graph
 			return blob.PutVerified(ctx, s.Options.Blobs, objects.Plan(final.digest, p.spec), b, func(stored []byte) bool {
 				_, err := pipelinespec.Stored(stored)

@@ -105,7 +105,7 @@ func planWithFunctions(t *testing.T, before *jobgraph.Graph, text string) edit {
 CREATE FUNCTION plain(x INT) RETURNS INT LANGUAGE WASM AS 'm#plain';
 CREATE FUNCTION awaiting(x INT) RETURNS INT LANGUAGE WASM AS 'm#awaiting' WITH ('endpoint.api.url' = 'http://api.test');
 `
-	f, problems := frontend.Parse([]byte(header+text), nil)
+	f, problems := frontend.Parse(nil, []byte(header+text)).Pipeline()
 	if len(problems) > 0 {
 		t.Fatalf("%v in\n%s", problems, text)
 	}

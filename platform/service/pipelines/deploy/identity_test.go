@@ -33,7 +33,7 @@ type edit struct {
 
 func revise(t *testing.T, before *jobgraph.Graph, text string) edit {
 	t.Helper()
-	f, problems := frontend.Parse([]byte(text), nil)
+	f, problems := frontend.Parse(nil, []byte(text)).Pipeline()
 	if len(problems) > 0 {
 		t.Fatalf("%v in\n%s", problems, text)
 	}

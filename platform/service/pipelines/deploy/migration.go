@@ -196,7 +196,7 @@ func (s *Service) commitFaults(ctx context.Context, d *definition) error {
 	}
 	s.Naming().Lock()
 	defer s.Naming().Unlock()
-	if err := errors.Join(s.PutObject(ctx, objects.Graph(marked.digest), marked.encoded), s.PutObject(ctx, objects.File(d.spec), d.text)); err != nil {
+	if err := errors.Join(s.PutObject(ctx, objects.Graph(marked.digest), marked.encoded), s.PutObject(ctx, objects.File(d.spec), d.script.Text())); err != nil {
 		return err
 	}
 	c := &catalog.ApplyPipeline{At: s.Now(), Namespace: d.namespace, Name: d.old.Name, Expect: d.old.Current.Number, Revision: d.old.Current, By: migrationAuthor, Migrates: true}

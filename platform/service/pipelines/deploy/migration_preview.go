@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/weirstream/weir/platform/migrate"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
@@ -24,15 +25,16 @@ func (p Preview) Before() *jobgraph.Graph { return p.Graph }
 // Positioned implements planner.LogSharing.
 func (p Preview) Positioned() *jobgraph.Graph { return p.Graph }
 
-// Compiler is frontend.ParseMetered, or a replacement for it.
-type Compiler func(meter *budget.Meter, text []byte, defaults map[string]string) (*pipelinespec.Pipeline, []pipelinespec.Problem, error)
+// Compiler is frontend.Script.Compile, or a replacement for it.
+type Compiler func(script *frontend.Script, meter *budget.Meter, defaults map[string]string) (*pipelinespec.Pipeline, []pipelinespec.Problem, error)
 
 // Choose returns the route of a text that migrate.Text has returned.
 func (p Preview) Choose(text []byte, compile Compiler) (migrate.Choice, error) {
+	script := frontend.Parse(nil, text)
 	return migrate.Choose(migrate.Pipeline{
-		Graph: p.Graph, Text: text, ModuleName: p.ModuleName,
+		Graph: p.Graph, Script: script, ModuleName: p.ModuleName,
 		Compile: func(defaults map[string]string) (*pipelinespec.Pipeline, error) {
-			compiled, _, err := compile(nil, text, defaults)
+			compiled, _, err := compile(script, nil, defaults)
 			return compiled, err
 		},
 		Continues: func(f *pipelinespec.Pipeline) error {

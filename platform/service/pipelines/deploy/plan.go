@@ -47,7 +47,7 @@ func (s *Service) place(ctx context.Context, d *definition, o planOptions) (plac
 	w := s.worldOf(ctx, d.namespace)
 	w.definition, w.options = d, o
 	var problems []pipelinespec.Problem
-	err = s.metered(ctx, d.namespace, func(meter *budget.Meter) (err error) {
+	err = s.Metered(ctx, d.namespace, func(meter *budget.Meter) (err error) {
 		placed, problems, err = planner.MakeMetered(meter, d.compiled, w, o.scale)
 		return err
 	})

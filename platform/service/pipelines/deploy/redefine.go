@@ -10,12 +10,12 @@ import (
 
 // Matches reports whether a pipeline already computes what a script defines. The stored script can differ in the parts of its
 // copied definitions that the job graph does not use.
-func (s *Service) Matches(ctx context.Context, namespace, script string) (bool, error) {
-	ctx, err := s.withUnpushedModules(ctx, namespace, script, nil)
+func (s *Service) Matches(ctx context.Context, namespace, text string) (bool, error) {
+	ctx, script, err := s.parseUnpushed(ctx, namespace, text, nil)
 	if err != nil {
 		return false, err
 	}
-	p, err := s.planText(ctx, namespace, script)
+	p, err := s.planScript(ctx, namespace, script)
 	if err != nil || p.old == nil {
 		return false, err
 	}
@@ -34,11 +34,11 @@ func (s *Service) Matches(ctx context.Context, namespace, script string) (bool, 
 
 // Redefine applies a changed script, with a backfill if any result requires one.
 func (s *Service) Redefine(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
-	namespace, script := r.GetNamespace(), r.GetFile()
-	if err := s.PushInlineFunctions(ctx, namespace, []byte(script)); err != nil {
+	script, err := s.parseAndPush(ctx, r.GetNamespace(), r.GetFile())
+	if err != nil {
 		return nil, err
 	}
-	d, err := s.resolve(ctx, namespace, script, "", replanning{})
+	d, err := s.resolve(ctx, r.GetNamespace(), script, "", replanning{})
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (s *Service) Redefine(ctx context.Context, r *weirv1.ApplyPipelineRequest) 
 		}
 		r.Backfill = len(c.rebuilt()) > 0
 	}
-	return s.Apply(ctx, r)
+	return s.applyScript(ctx, r, script)
 }
 
 // AwaitDifferences waits for a limited time until the sinks of a completed backfill have been corrected.

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/migrate"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -22,8 +23,8 @@ import (
 type definition struct {
 	baseline
 	namespace string
-	text      []byte         // self-contained, as it is stored
-	spec      catalog.Digest // of the text
+	script    *frontend.Script // self-contained, as it is stored
+	spec      catalog.Digest   // of the text
 	compiled  *pipelinespec.Pipeline
 	// recompiled is set if compiled is not the plan of the baseline, even if the text is the same.
 	recompiled bool
@@ -93,8 +94,8 @@ func (d definition) asItRan() *definition {
 
 // resolve returns the definition of a submitted text, which continues the pipeline with the same name. It reports errors
 // in the text as a *ProblemsError.
-func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string, flags replanning) (*definition, error) {
-	in, err := s.complete(ctx, namespace, savepoint, []byte(text), flags.backfill)
+func (s *Service) resolve(ctx context.Context, namespace string, script *frontend.Script, savepoint string, flags replanning) (*definition, error) {
+	in, err := s.complete(ctx, namespace, savepoint, script, flags.backfill)
 	if err != nil {
 		return nil, err
 	}
@@ -107,8 +108,8 @@ func (s *Service) resolve(ctx context.Context, namespace, text, savepoint string
 }
 
 // resolveRequest is like resolve, but also applies the flags of a request.
-func (s *Service) resolveRequest(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*definition, error) {
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), r.GetFromSavepoint(), replanning{replan: r.GetReplan() || r.GetBackfill(), backfill: r.GetBackfill()})
+func (s *Service) resolveRequest(ctx context.Context, r *weirv1.ApplyPipelineRequest, script *frontend.Script) (*definition, error) {
+	d, err := s.resolve(ctx, r.GetNamespace(), script, r.GetFromSavepoint(), replanning{replan: r.GetReplan() || r.GetBackfill(), backfill: r.GetBackfill()})
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}
@@ -133,7 +134,7 @@ func (s *Service) resolveRequest(ctx context.Context, r *weirv1.ApplyPipelineReq
 
 func (s *Service) define(ctx context.Context, in submission) (_ *definition, err error) {
 	defer func() { in.attributeProblems(err) }()
-	d := &definition{submission: in, text: in.text, spec: jobgraph.DigestOf(in.text)}
+	d := &definition{submission: in, script: in.script, spec: jobgraph.DigestOf(in.script.Text())}
 	file, tolerated, err := s.compileSubmission(ctx, in)
 	if err != nil {
 		return nil, err
@@ -191,20 +192,22 @@ func (s *Service) resolveRevision(ctx context.Context, old *catalog.Pipeline, re
 	if d.same, err = s.StoredGraph(ctx, rev.Graph); err != nil {
 		return nil, err
 	}
-	if d.text, err = s.ReadObject(ctx, objects.File(rev.Spec), rev.Spec); err != nil {
+	text, err := s.ReadObject(ctx, objects.File(rev.Spec), rev.Spec)
+	if err != nil {
 		return nil, fmt.Errorf("cannot read the pipeline file: %w", err)
 	}
 	if migrate.IsFormer(d.same) {
-		d.text = migrate.Text(d.text)
-		d.spec = jobgraph.DigestOf(d.text)
+		text = migrate.Text(text)
+		d.spec = jobgraph.DigestOf(text)
 	}
-	if d.migration, err = s.planOf(ctx, d.namespace, d.text, d.same, rev); err != nil {
+	d.script = frontend.Parse(nil, text) // it was admitted when it was submitted
+	if d.migration, err = s.planOf(ctx, d.namespace, d.script, d.same, rev); err != nil {
 		return nil, err
 	}
 	if d.compiled = d.migration.Plan; d.compiled != nil {
 		return d, nil
 	}
-	if d.compiled, err = s.compile(ctx, d.namespace, d.text, d.same.Defaults); err == nil {
+	if d.compiled, err = s.compile(ctx, d.namespace, d.script, d.same.Defaults); err == nil {
 		d.recompiled, d.compiled.Namespace.Value = true, d.namespace
 	}
 	return d, err

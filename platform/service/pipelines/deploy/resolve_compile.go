@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// metered runs a step of planning that stops when ctx is done, and is charged to the memory of the namespace.
-func (s *Service) metered(ctx context.Context, namespace string, step func(*budget.Meter) error) error {
+// planningMeter returns a meter that stops planning when ctx is done, and is charged to the memory of the namespace.
+func (s *Service) planningMeter(ctx context.Context, namespace string) (meter *budget.Meter, done func()) {
 	n, ok := s.Catalog().Namespace(namespace)
 	if !ok { // the caller reports it; an account would never be closed
 		namespace = catalog.DefaultNamespace
@@ -27,7 +27,12 @@ func (s *Service) metered(ctx context.Context, namespace string, step func(*budg
 	if ok {
 		limits = n.Limits.Memory
 	}
-	meter, done := pipelines.PlanningMeter(ctx, s.Options.Memory, namespace, limits, s.Options.QueryBytes)
+	return pipelines.PlanningMeter(ctx, s.Options.Memory, namespace, limits, s.Options.QueryBytes)
+}
+
+// Metered runs a step of planning within the limits of a namespace. The step returns the error of its meter.
+func (s *Service) Metered(ctx context.Context, namespace string, step func(*budget.Meter) error) error {
+	meter, done := s.planningMeter(ctx, namespace)
 	defer done()
 	err := step(meter)
 	if err != nil && ctx.Err() == nil {
@@ -36,12 +41,21 @@ func (s *Service) metered(ctx context.Context, namespace string, step func(*budg
 	return err
 }
 
+// parse parses a submitted text. Compiling the result reports its syntax errors.
+func (s *Service) parse(ctx context.Context, namespace, text string) (script *frontend.Script, err error) {
+	err = s.Metered(ctx, topics.Namespace(namespace), func(meter *budget.Meter) error {
+		script = frontend.Parse(meter, []byte(text))
+		return script.SQL.Stopped
+	})
+	return script, err
+}
+
 // compile is the only call of the SQL compiler and the pipeline file parser. With a *ProblemsError, it can also return a
 // partial result.
-func (s *Service) compile(ctx context.Context, namespace string, text []byte, defaults map[string]string) (file *pipelinespec.Pipeline, err error) {
+func (s *Service) compile(ctx context.Context, namespace string, script *frontend.Script, defaults map[string]string) (file *pipelinespec.Pipeline, err error) {
 	var problems []pipelinespec.Problem
-	err = s.metered(ctx, namespace, func(meter *budget.Meter) (err error) {
-		file, problems, err = frontend.ParseMetered(meter, text, defaults)
+	err = s.Metered(ctx, namespace, func(meter *budget.Meter) (err error) {
+		file, problems, err = script.Compile(meter, defaults)
 		return err
 	})
 	if err == nil && len(problems) > 0 {
@@ -54,12 +68,12 @@ func (s *Service) compile(ctx context.Context, namespace string, text []byte, de
 // that pipeline's plan and tolerates the problems.
 func (s *Service) compileSubmission(ctx context.Context, in submission) (_ *pipelinespec.Pipeline, tolerated []pipelinespec.Problem, err error) {
 	namespace := topics.Namespace(in.namespace)
-	file, err := s.compile(ctx, namespace, in.text, nil)
+	file, err := s.compile(ctx, namespace, in.script, nil)
 	bad, rejected := errors.AsType[*pipelines.ProblemsError](err)
 	if !rejected || in.replan {
 		return file, nil, err
 	}
-	name, own := frontend.ScriptName(in.text), pipelinespec.Text{}
+	name, own := in.script.Name(), pipelinespec.Text{}
 	if file != nil {
 		name, own = file.Name.Value, file.Namespace
 	}
@@ -71,7 +85,7 @@ func (s *Service) compileSubmission(ctx context.Context, in submission) (_ *pipe
 	if err != nil {
 		return nil, nil, err
 	}
-	kept, err := s.keptPlan(ctx, old.Namespace, in.text, running, &old.Current)
+	kept, err := s.keptPlan(ctx, old.Namespace, in.script, running, &old.Current)
 	if kept == nil {
 		return nil, nil, cmp.Or(err, error(bad))
 	}
@@ -84,13 +98,13 @@ func (s *Service) compileSubmission(ctx context.Context, in submission) (_ *pipe
 func (s *Service) continuing(ctx context.Context, d definition, g *jobgraph.Graph, rev *catalog.Revision) (_ *definition, err error) {
 	var kept *pipelinespec.Pipeline
 	if !d.submission.replan {
-		if kept, err = s.keptPlan(ctx, d.namespace, d.text, g, rev); err != nil {
+		if kept, err = s.keptPlan(ctx, d.namespace, d.script, g, rev); err != nil {
 			return nil, err
 		}
 	}
 	d.compiled, d.recompiled = cmp.Or(kept, d.submitted), kept == nil
 	if kept == nil && len(g.Defaults) > 0 && !d.submission.backfill {
-		if d.compiled, err = s.compile(ctx, d.namespace, d.text, g.Defaults); err != nil {
+		if d.compiled, err = s.compile(ctx, d.namespace, d.script, g.Defaults); err != nil {
 			return nil, err
 		}
 		d.compiled.Namespace.Value = d.namespace

@@ -14,7 +14,7 @@ import (
 // checkCredentials rejects literal credentials, which read tokens and backups would expose. A credential that the
 // pipeline or its savepoint has already stored causes a warning instead, because a rejection would hide nothing.
 func (s *Service) checkCredentials(ctx context.Context, d *definition, savepoint string) error {
-	found := frontend.Credentials(d.text)
+	found := d.script.Credentials()
 	if len(found) == 0 {
 		return nil
 	}
@@ -50,5 +50,5 @@ func (s *Service) storedCredentials(ctx context.Context, d *definition, savepoin
 	} else if d.old != nil {
 		text, err = s.ReadObject(ctx, objects.File(d.old.Current.Spec), d.old.Current.Spec)
 	}
-	return frontend.Credentials(text), err
+	return frontend.Parse(nil, text).Credentials(), err
 }

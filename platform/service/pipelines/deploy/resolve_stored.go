@@ -22,35 +22,36 @@ import (
 
 // keptPlan returns the plan with which a revision has run, or nil if it has another text or no plan continues it. Another
 // build might compile other operators for the same text, and those would start without state.
-func (s *Service) keptPlan(ctx context.Context, namespace string, text []byte, g *jobgraph.Graph, rev *catalog.Revision) (*pipelinespec.Pipeline, error) {
+func (s *Service) keptPlan(ctx context.Context, namespace string, script *frontend.Script, g *jobgraph.Graph, rev *catalog.Revision) (*pipelinespec.Pipeline, error) {
+	text := script.Text()
 	same := rev.Spec == jobgraph.DigestOf(text)
 	if !same && (migrate.IsFormer(g) || g.KeptOperators) { // compiling an equivalent text would lose the state
 		stored, err := s.StoredText(ctx, rev.Graph, rev.Spec)
 		if err != nil {
 			return nil, err
 		}
-		same = bytes.Equal(stored, text) || frontend.IsSQL(text) && syntax.SameTokens(string(stored), string(text))
+		same = bytes.Equal(stored, text) || script.IsSQL() && syntax.SameTokens(string(stored), string(text))
 	}
 	if !same {
 		return nil, nil //nolint:nilnil // there is none
 	}
-	choice, err := s.planOf(ctx, namespace, text, g, rev)
+	choice, err := s.planOf(ctx, namespace, script, g, rev)
 	return choice.Plan, err
 }
 
 // planOf returns the stored plan of a revision. It rebuilds the plan of an earlier release, a backup or an imported savepoint.
-func (s *Service) planOf(ctx context.Context, namespace string, text []byte, g *jobgraph.Graph, rev *catalog.Revision) (migrate.Choice, error) {
+func (s *Service) planOf(ctx context.Context, namespace string, script *frontend.Script, g *jobgraph.Graph, rev *catalog.Revision) (migrate.Choice, error) {
 	if b, err := blob.ReadRange(ctx, s.Options.Blobs, objects.Plan(rev.Graph, rev.Spec), 0, -1); err == nil {
 		if stored, err := pipelinespec.Stored(b); err == nil {
 			stored.Namespace.Value = namespace
 			return migrate.Choice{Plan: stored}, nil
 		}
 	}
-	ran := &definition{baseline: baseline{oldGraph: g}, namespace: namespace, text: text, spec: rev.Spec, same: g, retained: rev}
+	ran := &definition{baseline: baseline{oldGraph: g}, namespace: namespace, script: script, spec: rev.Spec, same: g, retained: rev}
 	return migrate.Choose(migrate.Pipeline{
-		Graph: g, Text: text,
+		Graph: g, Script: script,
 		Compile: func(defaults map[string]string) (*pipelinespec.Pipeline, error) {
-			compiled, err := s.compile(ctx, namespace, text, defaults)
+			compiled, err := s.compile(ctx, namespace, script, defaults)
 			if errors.As(err, new(*pipelines.ProblemsError)) { // a partial result counts if it continues the graph
 				return compiled, nil
 			}

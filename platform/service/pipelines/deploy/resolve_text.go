@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/weirstream/weir/platform/plan/frontend"
@@ -17,13 +16,13 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// submission is a text that a client has sent.
+// submission is a script or a pipeline file that a client has sent.
 type submission struct {
-	namespace string // as requested; it can be empty
-	text      []byte // as it is stored
-	origin    string // the comment that ends text; see originComment
-	// typed and withTables are the text before and after the definitions of persistent tables were appended.
-	typed, withTables []byte
+	namespace string           // as requested; it can be empty
+	script    *frontend.Script // as it is stored
+	origin    string           // the comment that ends the script; see originComment
+	// typed and withTables are the script before and after the definitions of persistent tables were appended.
+	typed, withTables *frontend.Script
 
 	replanning
 }
@@ -37,24 +36,26 @@ type replanning struct {
 // complete makes a SQL script self-contained, so that a revision does not change with the catalog or with external
 // systems. It adds the types of UDFs, the definitions of persistent tables, and inferred columns. This is the only
 // place that changes a text.
-func (s *Service) complete(ctx context.Context, namespace, savepoint string, text []byte, backfill bool) (submission, error) {
+func (s *Service) complete(ctx context.Context, namespace, savepoint string, script *frontend.Script, backfill bool) (submission, error) {
 	known := s.worldOf(ctx, topics.Namespace(namespace))
-	in := submission{namespace: namespace, typed: frontend.Typed(text, known.Module)}
+	meter, done := s.planningMeter(ctx, known.namespace)
+	defer done()
+	in := submission{namespace: namespace, typed: script.WithMeter(meter).Typed(known.Module)}
 	if known.err != nil {
 		return in, known.err
 	}
-	if in.withTables = in.typed; frontend.IsSQL(in.typed) {
-		defined := frontend.WithDefinitions(in.typed, tablesOf(known.state, known.namespace), frontend.ObjectsOf(known.state, known.namespace))
+	if in.withTables = in.typed; script.IsSQL() {
+		defined := in.typed.WithDefinitions(tablesOf(known.state, known.namespace), frontend.ObjectsOf(known.state, known.namespace))
 		var err error
 		if in.withTables, err = s.withViewTables(ctx, known.namespace, defined); err != nil {
 			return in, err
 		}
-		in.withTables = frontend.WithTopicTables(in.typed, in.withTables, func(name string) bool {
+		in.withTables = in.withTables.WithTopicTables(in.typed, func(name string) bool {
 			_, ok := known.state.Topic(known.namespace, name)
 			return ok
 		})
-		if problems := frontend.QualifierProblems(in.withTables, known.state, known.namespace); problems != nil {
-			return in, &pipelines.ProblemsError{Pipeline: frontend.ScriptName(text), Problems: frontend.AttributeProblems(in.typed, in.withTables, problems)}
+		if problems := in.withTables.QualifierProblems(known.state, known.namespace); problems != nil {
+			return in, &pipelines.ProblemsError{Pipeline: script.Name(), Problems: in.typed.AttributeProblems(in.withTables, problems)}
 		}
 	}
 	previous, err := s.previousScript(ctx, known.namespace, savepoint, in.withTables)
@@ -62,17 +63,20 @@ func (s *Service) complete(ctx context.Context, namespace, savepoint string, tex
 		return in, err
 	}
 	inferred, err := s.InferAfter(ctx, known.namespace, in.withTables, previous, backfill)
-	in.attributeProblems(err)
+	if err != nil {
+		in.attributeProblems(err)
+		return in, err
+	}
 	in.origin = originComment(in.withTables, inferred)
-	in.text = slices.Concat(inferred, []byte(in.origin))
-	return in, err
+	in.script = inferred.Append(in.origin)
+	return in, nil
 }
 
 // withViewTables declares the materialized views of other pipelines that a script reads by name.
-func (s *Service) withViewTables(ctx context.Context, namespace string, script []byte) (_ []byte, err error) {
+func (s *Service) withViewTables(ctx context.Context, namespace string, script *frontend.Script) (_ *frontend.Script, err error) {
 	list := sync.OnceValues(func() ([]pipelines.View, error) { return s.Views(ctx, namespace) })
-	own := sync.OnceValue(func() string { return frontend.ScriptName(script) })
-	completed := frontend.WithViewTables(script, func(name string) string {
+	own := sync.OnceValue(script.Name)
+	completed := script.WithViewTables(func(name string) string {
 		views, unreadable := list()
 		for i := range views {
 			if v := &views[i]; v.Name == name && v.Pipeline.Name != own() {
@@ -85,36 +89,35 @@ func (s *Service) withViewTables(ctx context.Context, namespace string, script [
 	return completed, err
 }
 
-// previousScript returns the stored script of the savepoint, or else of the pipeline that a script updates. It returns nil if
-// there is none, or if the script infers nothing.
-func (s *Service) previousScript(ctx context.Context, namespace, savepoint string, script []byte) ([]byte, error) {
-	if !frontend.MayInfer(script) && !frontend.MayCollate(script) {
-		return nil, nil
+// previousScript returns the stored script of the savepoint, or else of the pipeline that a script updates. It returns an empty
+// script if there is none, or if the script infers nothing.
+func (s *Service) previousScript(ctx context.Context, namespace, savepoint string, script *frontend.Script) (_ *frontend.Script, err error) {
+	var text []byte
+	if script.MayInfer() || script.MayCollate() {
+		state := s.Catalog()
+		if sp, ok := state.Savepoint(savepoint); ok && sp.Namespace == namespace {
+			text, err = s.StoredText(ctx, sp.Graph, sp.Spec)
+		} else if p, ok := state.PipelineNamed(namespace, script.Name()); ok {
+			text, err = s.StoredText(ctx, p.Current.Graph, p.Current.Spec)
+		}
 	}
-	state := s.Catalog()
-	if sp, ok := state.Savepoint(savepoint); ok && sp.Namespace == namespace {
-		return s.StoredText(ctx, sp.Graph, sp.Spec)
-	}
-	if p, ok := state.PipelineNamed(namespace, frontend.ScriptName(script)); ok {
-		return s.StoredText(ctx, p.Current.Graph, p.Current.Spec)
-	}
-	return nil, nil
+	return frontend.Parse(nil, text), err
 }
 
 // attributeProblems makes the problems of a *ProblemsError in an appended definition name their table.
 func (in *submission) attributeProblems(err error) {
 	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok && in.typed != nil {
-		bad.Problems = frontend.AttributeProblems(in.typed, in.withTables, bad.Problems)
+		bad.Problems = in.typed.AttributeProblems(in.withTables, bad.Problems)
 	}
 }
 
 // originComment returns the comment that ends a stored script and identifies the script before inference. It is empty if
 // nothing was inferred.
-func originComment(script, inferred []byte) string {
-	if bytes.Equal(script, inferred) {
+func originComment(script, inferred *frontend.Script) string {
+	if script.SQL.Text == inferred.SQL.Text {
 		return ""
 	}
-	return fmt.Sprintf("\n-- Digest of the script without inferred columns: %.16s\n", jobgraph.DigestOf(script))
+	return fmt.Sprintf("\n-- Digest of the script without inferred columns: %.16s\n", jobgraph.DigestOf(script.Text()))
 }
 
 // hasOrigin reports whether a pipeline runs a script that differs from a submission only in what was inferred.
@@ -123,7 +126,7 @@ func (s *Service) hasOrigin(ctx context.Context, p *catalog.Pipeline, in *submis
 		return false, nil
 	}
 	running, err := s.StoredText(ctx, p.Current.Graph, p.Current.Spec)
-	return bytes.HasSuffix(running, []byte(in.origin)) || bytes.Equal(running, in.withTables), err
+	return bytes.HasSuffix(running, []byte(in.origin)) || bytes.Equal(running, in.withTables.Text()), err
 }
 
 func misplaced(f *pipelinespec.Pipeline, at pipelinespec.Pos, hint, format string, args ...any) error {

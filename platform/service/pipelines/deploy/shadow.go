@@ -32,10 +32,11 @@ type ShadowPlan struct {
 
 // PlanShadow plans the file of a shadow run to continue from a savepoint. Without a savepoint, it only validates the file.
 func (s *Service) PlanShadow(ctx context.Context, r *weirv1.StartShadowRunRequest, savepoint string) (*ShadowPlan, error) {
-	if err := s.PushInlineFunctions(ctx, r.GetNamespace(), []byte(r.GetFile())); err != nil {
+	script, err := s.parseAndPush(ctx, r.GetNamespace(), r.GetFile())
+	if err != nil {
 		return nil, err
 	}
-	d, err := s.resolve(ctx, r.GetNamespace(), r.GetFile(), "", replanning{})
+	d, err := s.resolve(ctx, r.GetNamespace(), script, "", replanning{})
 	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok && bad.Pipeline != "" && bad.Pipeline != r.GetPipeline() {
 		return nil, otherPipeline(bad.Pipeline, r.GetPipeline())
 	}

@@ -41,14 +41,15 @@ func (l *loop) try(ctx context.Context) (project, error) {
 	if err != nil {
 		return project{}, fmt.Errorf("read pipeline: %w", err)
 	}
-	l.declared = frontend.Processes(frontend.OfFile(text, l.options.Pipeline))
-	whole, pushed, err := l.typed(ctx, frontend.OfFile(text, l.options.Pipeline))
+	script := frontend.Parse(nil, frontend.OfFile(text, l.options.Pipeline))
+	l.declared = script.Processes()
+	whole, pushed, err := l.typed(ctx, script)
 	if err != nil {
 		return project{}, err
 	}
-	file, problems := frontend.Parse(whole, nil)
-	if frontend.MayInfer(whole) { // only the server has the secrets that inference requires
-		file, problems = &pipelinespec.Pipeline{Name: pipelinespec.Text{Value: frontend.ScriptName(whole)}}, nil
+	file, problems := whole.Pipeline()
+	if whole.MayInfer() { // only the server has the secrets that inference requires
+		file, problems = &pipelinespec.Pipeline{Name: pipelinespec.Text{Value: whole.Name()}}, nil
 	}
 	if len(problems) > 0 {
 		lines := make([]string, len(problems))
@@ -61,7 +62,7 @@ func (l *loop) try(ctx context.Context) (project, error) {
 	if namespace == "" {
 		namespace = cli.DefaultNamespace
 	}
-	paths := frontend.ModulePaths(whole)
+	paths := whole.ModulePaths()
 	if err := modulefile.CheckNames(filepath.Dir(l.options.Pipeline), paths); err != nil {
 		return project{}, err
 	}
@@ -90,17 +91,17 @@ func (l *loop) try(ctx context.Context) (project, error) {
 }
 
 // typed is the text with what it leaves out of its functions. For that the modules have to be there.
-func (l *loop) typed(ctx context.Context, text []byte) (whole []byte, pushed []string, err error) {
-	if !frontend.OmitsTypes(text) {
-		return text, nil, nil
+func (l *loop) typed(ctx context.Context, script *frontend.Script) (whole *frontend.Script, pushed []string, err error) {
+	if !script.OmitsTypes() {
+		return script, nil, nil
 	}
-	pushed = frontend.ModulePaths(text)
+	pushed = script.ModulePaths()
 	for _, path := range pushed {
 		if err := l.buildAndPush(ctx, cli.DefaultNamespace, path); err != nil {
 			return nil, nil, err
 		}
 	}
-	return frontend.Typed(text, func(name string) (planner.Module, bool) {
+	return script.Typed(func(name string) (planner.Module, bool) {
 		r, err := l.modules.GetModule(ctx, connect.NewRequest(&weirv1.GetModuleRequest{Namespace: cli.DefaultNamespace, Name: name}))
 		if err != nil {
 			return planner.Module{}, false
