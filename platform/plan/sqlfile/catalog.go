@@ -86,7 +86,7 @@ func (c *catalog) define(s *syntax.CreateTable, ref *syntax.CatalogTable, with *
 	defaults := []syntax.Option{{Span: ref.Span, Key: "connector", Value: with.Name}, {Span: ref.Span, Key: "table", Value: strings.Join(parts, ".")}}
 	defined := Merged(s, &syntax.CreateTable{Options: append(defaults, c.Options...)})
 	defined.Span = ref.Span
-	defined.Options = slices.DeleteFunc(defined.Options, func(o syntax.Option) bool {
+	defined.Options = slices.DeleteFunc(slices.Clone(defined.Options), func(o syntax.Option) bool {
 		return o.Key == "type" || !accepts(with, o.Key) && (accepts(c.tables, o.Key) || accepts(c.changes, o.Key))
 	})
 	return defined

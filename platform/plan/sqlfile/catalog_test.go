@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -32,11 +33,11 @@ func describeShop(_ string, options json.RawMessage) (connector.Description, err
 
 func compileInferred(t *testing.T, sql string) (*Script, []pipelinespec.Problem) {
 	t.Helper()
-	inferred, problems := Infer(sql, describeShop)
+	inferred, problems := Infer(syntax.Parse(nil, sql), describeShop)
 	if len(problems) > 0 {
 		return nil, problems
 	}
-	again, problems := Infer(inferred, func(string, json.RawMessage) (connector.Description, error) {
+	again, problems := Infer(syntax.Parse(nil, inferred), func(string, json.RawMessage) (connector.Description, error) {
 		return connector.Description{}, errors.New("the database is unavailable")
 	})
 	if len(problems) > 0 || again != inferred {
@@ -145,7 +146,7 @@ func TestTheRecordKeyIsThePrimaryKeyOfUpsertsAndChangelogs(t *testing.T) {
 		"'kafka', 'format' = 'avro', 'key.format' = 'avro', 'value_fields' = 'EXCEPT_KEY'":     "WITH ('key.fields' = 'id', 'schema'",
 		"'upsert-kafka', 'format' = 'avro-confluent'":                                          "cannot infer the primary key",
 	} {
-		sql, problems := Infer("CREATE TABLE t WITH ('connector' = "+with+"); TABLE t", describe)
+		sql, problems := Infer(syntax.Parse(nil, "CREATE TABLE t WITH ('connector' = "+with+"); TABLE t"), describe)
 		if got := fmt.Sprint(sql, problems); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", with, got, want)
 		}

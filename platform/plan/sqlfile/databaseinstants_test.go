@@ -29,11 +29,11 @@ WITH ('connector' = '%s', 'url' = '%s://u@db/shop', 'table' = 't'%s); SELECT %s 
 			{"Asia/Tokyo", ", 'require_instants' = 'false'", "wall", false},
 		} {
 			sql := fmt.Sprintf(script, c.zone, kind, strings.TrimSuffix(kind, "-cdc"), c.with, c.column)
-			_, problems := Parse("test", WithCollations(sql, "", describe), nil)
+			_, problems := Parse("test", collate(sql, "", describe), nil)
 			if c.rejected != (len(problems) > 0) || c.rejected && !strings.Contains(problems[0].Message, "has no time zone") {
 				t.Errorf("%s, %+v: got the problems %v", kind, c, problems)
 			}
-			if _, problems := Parse("test", WithCollations(sql, sql, describe), nil); len(problems) > 0 {
+			if _, problems := Parse("test", collate(sql, sql, describe), nil); len(problems) > 0 {
 				t.Errorf("%s, %+v: a stored pipeline has the problems %v", kind, c, problems)
 			}
 		}

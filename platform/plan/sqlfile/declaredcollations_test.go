@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -27,8 +28,8 @@ INSERT INTO copy SELECT city, COUNT(*) FROM t GROUP BY city;`
 	unreachable := func(string, json.RawMessage) (connector.Description, error) {
 		return connector.Description{}, errors.New("unreachable")
 	}
-	collated, unknown := WithCollations(script, "", reachable), WithCollations(script, "", unreachable)
-	for column, got := range storedTypes(collated) {
+	collated, unknown := collate(script, "", reachable), collate(script, "", unreachable)
+	for column, got := range storedTypes(syntax.Parse(nil, collated).Statements) {
 		if want := column.table == "t" && column.column != "id" && column.column != "raw"; want != (got == native) {
 			t.Errorf("%v has the native type %q", column, got)
 		}
@@ -40,7 +41,7 @@ INSERT INTO copy SELECT city, COUNT(*) FROM t GROUP BY city;`
 	}
 	for _, previous := range []string{script, collated, unknown} {
 		for _, describe := range []Describer{reachable, unreachable} {
-			if got := WithCollations(script, previous, describe); got != previous {
+			if got := collate(script, previous, describe); got != previous {
 				t.Errorf("got %s after %s", got, previous)
 			}
 		}
@@ -56,8 +57,8 @@ func TestAColumnOfAMissingViewCannotBeCompared(t *testing.T) {
 	created := func(string, json.RawMessage) (connector.Description, error) {
 		return connector.Description{Columns: schema.MustParse("s:utf8")}, nil
 	}
-	early := WithCollations(script, "", missing)
-	for text, rejected := range map[string]bool{early: false, WithCollations(filtered, "", missing): true, WithCollations(filtered, early, created): false} {
+	early := collate(script, "", missing)
+	for text, rejected := range map[string]bool{early: false, collate(filtered, "", missing): true, collate(filtered, early, created): false} {
 		if _, problems := Parse("test", text, nil); rejected != (len(problems) > 0) || rejected && !strings.Contains(problems[0].Hint, "create the view first") {
 			t.Errorf("%s: got the problems %v", text, problems)
 		}
@@ -76,7 +77,7 @@ SELECT s FROM c.shop.t UNION SELECT s FROM declared`
 		if rebuilds {
 			keyedBy = ""
 		}
-		text, problems := InferAfter(WithCollations(script, keyedBy, describe), previous, rebuilds, describe)
+		text, problems := InferAfter(syntax.Parse(nil, collate(script, keyedBy, describe)), syntax.Parse(nil, previous).Statements, rebuilds, describe)
 		if len(problems) > 0 {
 			t.Fatal(problems)
 		}
@@ -89,4 +90,9 @@ SELECT s FROM c.shop.t UNION SELECT s FROM declared`
 			t.Errorf("with a backfill %t: got %s", rebuilds, got)
 		}
 	}
+}
+
+// collate is WithCollations for texts.
+func collate(sql, previous string, describe Describer) string {
+	return WithCollations(syntax.Parse(nil, sql), syntax.Parse(nil, previous).Statements, describe)
 }

@@ -43,7 +43,7 @@ func TestALocalTimestampThatStoresInstantsIsRejected(t *testing.T) {
 		{"Asia/Tokyo", ", 'time_zone' = 'Asia/Tokyo'", read, nil, ""},
 		{"UTC", "", read, nil, ""},
 	} {
-		script := WithCollations("SET 'table.local-time-zone' = '"+c.zone+"';"+fmt.Sprintf(tables, c.options)+c.query, "", func(string, json.RawMessage) (connector.Description, error) {
+		script := collate("SET 'table.local-time-zone' = '"+c.zone+"';"+fmt.Sprintf(tables, c.options)+c.query, "", func(string, json.RawMessage) (connector.Description, error) {
 			return connector.Description{Columns: schema.MustParse("id:int32,local_time:datetime,instant:timestamp")}, c.err
 		})
 		s, problems := Parse("test", script, nil)

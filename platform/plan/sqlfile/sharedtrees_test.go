@@ -13,6 +13,8 @@ func TestCompilingLeavesTheSyntaxTreesUnchanged(t *testing.T) {
 	const table = "CREATE TABLE t (a INT) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json');"
 	scripts := []string{
 		table + "CREATE VIEW v AS POSTGRESQL $$SELECT count(*), sum(A) FROM T$$; TABLE v",
+		`CREATE CATALOG c WITH ('type' = 'postgres', 'url' = 'postgres://u@db/shop'); ` + table +
+			"CREATE TABLE c.u WITH ('type' = 'postgres', 'url' = 'postgres://u@db/other') LIKE t (EXCLUDING OPTIONS); TABLE c.u",
 		table + "INSERT INTO t POSTGRESQL $$SELECT A FROM T$$",
 		table + "EXPLAIN INSERT INTO t POSTGRESQL $$SELECT A FROM T$$",
 	}

@@ -42,7 +42,7 @@ func (world) Topic(name string) (jetstream.Topic, bool) {
 // plan returns the plan of a script.
 func plan(sql string, mode scenario.Mode, parallelism int, before *jobgraph.Graph) (*planner.Plan, *failure) {
 	var checker plantest.Checker
-	request := sqlfile.Request{Name: "test", SQL: sql, Once: mode == scenario.AdHoc, Observer: checker.Observer()}
+	request := sqlfile.Request{Name: "test", SQL: syntax.Parse(nil, sql), Once: mode == scenario.AdHoc, Observer: checker.Observer()}
 	request.Observer.Lowered = nil                                                         // after column pruning, OVER and top-N can report time attributes that their operators lack
 	script, problems, _ := sqlfile.Compile(budget.New(context.Background(), nil), request) // nothing can stop this meter
 	if len(problems) == 0 {

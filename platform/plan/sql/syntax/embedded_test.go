@@ -28,7 +28,7 @@ func FuzzTranslate(f *testing.F) {
 				t.Errorf("the query of %q is not in %q", s.Text, out.Text)
 			}
 			if script := Parse(nil, out.Text); out.Origin > 0 && len(script.Errors) == 0 && len(script.Statements) != 1 {
-				t.Errorf("%q has %d statements", out.Text, len(statements))
+				t.Errorf("%q has %d statements", out.Text, len(script.Statements))
 			}
 		}
 	})
