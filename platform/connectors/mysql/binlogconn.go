@@ -12,7 +12,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/weirstream/weir/platform/base/panics"
-	"github.com/weirstream/weir/platform/connectors/shared/database"
+	"github.com/weirstream/weir/platform/connectors/shared/outage"
 )
 
 // identityQuery tells apart the servers behind one address.
@@ -31,7 +31,7 @@ func (c *conn) replaceForBinlog(ctx context.Context, statement string) (net.Conn
 	defer cancel()
 	socket, err := c.host.Dial(ctx, "tcp", c.host.Address())
 	if err != nil {
-		return nil, database.Unreachable{Err: err}
+		return nil, outage.Unreachable{Err: err}
 	}
 	stop := context.AfterFunc(ctx, func() { _ = socket.Close() })
 	var binlog net.Conn
