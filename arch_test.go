@@ -152,11 +152,12 @@ func TestPureCoresImportNoOneElse(t *testing.T) {
 
 // seconds are folders that need an engine for something that has nothing to do with its owner's work.
 var seconds = map[string][]string{
-	"github.com/aws/aws-sdk-go-v2": {"platform/connectors/kinesis"},                                          // the Kinesis client
-	"github.com/twmb/franz-go":     {"platform/connectors/shared/registry"},                                  // its schema registry client
-	"github.com/evanw/esbuild":     {"platform/plan/sql/inline"},                                             // its JavaScript parser
-	"go.yaml.in/yaml/v3":           {"platform/plan/statefunfile", "platform/tools/cli", "platform/migrate"}, // files with flags, and stored files
-	"golang.org/x/oauth2":          {"platform/protocol/signin", "platform/connectors/shared/oauth"},         // sign-in, and client credentials
+	"github.com/tetratelabs/wazero": {"platform/proof/bench/programs/wazero"},                                 // the lower bound of a benchmark
+	"github.com/aws/aws-sdk-go-v2":  {"platform/connectors/kinesis"},                                          // the Kinesis client
+	"github.com/twmb/franz-go":      {"platform/connectors/shared/registry"},                                  // its schema registry client
+	"github.com/evanw/esbuild":      {"platform/plan/sql/inline"},                                             // its JavaScript parser
+	"go.yaml.in/yaml/v3":            {"platform/plan/statefunfile", "platform/tools/cli", "platform/migrate"}, // files with flags, and stored files
+	"golang.org/x/oauth2":           {"platform/protocol/signin", "platform/connectors/shared/oauth"},         // sign-in, and client credentials
 }
 
 func TestOneFolderOwnsEachEngine(t *testing.T) {
