@@ -15,7 +15,7 @@ var releasedRoles = map[role]string{
 	tuning: "aggfunc.overflow aggfunc.quick calc.guard changelognormalize.forward_unchanged changelognormalize.log " +
 		"equijoin.awaits_idle equijoin.joins_table equijoin.stamps_rows equijoin.ttl_ms " +
 		"expr.assigns expr.guarded expr.guards_job groupagg.per_row groupagg.ttl_ms lookupjoin.cache_ms lookupjoin.cache_rows lookupjoin.options lookupjoin.ttl_ms mirrorkeys.delete_dropped over.ttl_ms predict.options predict.reject_truncated rank.forwards_deletes rank.ttl_ms " +
-		"sink.options temporal.ttl_ms temporalfilter.outlasts_input tierank.ttl_ms udf.discard_failed udf.options udf.retention_ms udf.signals udf.workflows unnest.discard view.indexes view.native_types view.ttl_ms",
+		"sink.options sink.signed_zeros temporal.ttl_ms temporalfilter.outlasts_input tierank.ttl_ms udf.discard_failed udf.options udf.retention_ms udf.signals udf.workflows unnest.discard view.indexes view.native_types view.ttl_ms",
 	implied: "over.changes",
 	code:    "aggfunc.added aggfunc.module predict.model_parameters predict.system_prompt udf.module",
 	column: "aggfunc.column aggfunc.filter assigner.time customwindow.time equijoin.closes equijoin.times groupagg.closes " +
