@@ -45,9 +45,6 @@ func (s *Script) OmitsTypes() bool { return len(s.untyped()) > 0 }
 // untyped returns the functions of a script that omit their return type, and the aggregates that omit whether they keep
 // state.
 func (s *Script) untyped() []*syntax.CreateFunction {
-	if s.unparsed == byteOrderMark || strings.HasPrefix(s.SQL.Text[s.SQL.Start:], byteOrderMark) {
-		return nil // such a script is stored as it is
-	}
 	var out []*syntax.CreateFunction
 	for _, f := range s.functions() {
 		if inline.Is(f) {

@@ -35,8 +35,10 @@ func TestOmittedFunctionTypesAreAddedToTheScript(t *testing.T) {
 		if want == "" {
 			want = text
 		}
-		if got := string(Parse(nil, []byte(text)).Typed(modules).Text()); got != want {
-			t.Errorf("%s\nbecomes %s\nwant    %s", text, got, want)
+		for _, mark := range []string{"", byteOrderMark} {
+			if got := string(Parse(nil, []byte(mark+text)).Typed(modules).Text()); got != mark+want {
+				t.Errorf("%q\nbecomes %q\nwant    %q", mark+text, got, mark+want)
+			}
 		}
 	}
 	if got := strings.Join(Parse(nil, []byte("CREATE FUNCTION f LANGUAGE WASM AS 'a/b.wasm#f'; CREATE FUNCTION g LANGUAGE WASM AS 'c#f'; SELECT f(1)")).ModulePaths(), " "); got != "a/b.wasm" {
