@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"encoding/json"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -72,11 +73,11 @@ func TestRowsAreDividedBetweenKeyAndValue(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		decoders, err := layout.decoders(connector.Env{}, "json", format.Options{Key: layout.columns})
+		decoders, err := layout.decoders(connector.Env{Dial: new(net.Dialer).DialContext}, "json", format.Options{Key: layout.columns})
 		if err != nil {
 			t.Fatal(err)
 		}
-		keys, err := layout.keyEncoders(t.Context(), connector.Env{}, rows)
+		keys, err := layout.keyEncoders(t.Context(), connector.Env{Dial: new(net.Dialer).DialContext}, rows)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -59,14 +59,14 @@ func TestAReleasedSinkStopsAtAKeyOfNegativeZero(t *testing.T) {
 	for _, name := range names {
 		s.weir("", "topic", "create", name, "--partitions", "1")
 		s.weir(script(name, "k"), "pipeline", "apply", "-")
-		s.holds(name, []string{`{"k":-0.0,"n":1}`})
+		s.holds(name, []string{`{"k":-0,"n":1}`})
 	}
 	s.stop()
 
 	s.serve(today(t))
 	s.weir(`{"k":1.5,"n":2}`, "topic", "publish", "readings")
 	for _, name := range names {
-		s.holds(name, []string{`{"k":-0.0,"n":1}`, `{"k":1.5,"n":2}`})
+		s.holds(name, []string{`{"k":-0,"n":1}`, `{"k":1.5,"n":2}`})
 		s.weir("SET 'pipeline.backfill' = 'false';"+script(name, "k"), "pipeline", "apply", "-")
 	}
 	s.weir(`{"k":-0.0,"n":3}`, "topic", "publish", "readings")
