@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"math/big"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -211,7 +212,7 @@ func decodeRegistered(t *testing.T, r *registrytest.Server, o options, columns *
 	if columns == nil {
 		e, columns = e.describe(t)
 	}
-	client := must(registryclient.New(registryclient.Config{URL: r.URL}))
+	client := must(registryclient.New(registryclient.Config{Dial: new(net.Dialer).DialContext, URL: r.URL}))
 	defer client.Close()
 	return decodeRecords(o["format"], format.Options{Schema: e.options["schema"], Message: e.options["message"], Schemas: client}, columns, records)
 }
