@@ -61,7 +61,7 @@ func cutTerm(text string, allowDays bool) (d time.Duration, rest string, ok bool
 		unit, factor = "h", hoursPerDay
 	}
 	d, err := time.ParseDuration(number + unit)
-	return d * factor, rest, ok && err == nil && d <= math.MaxInt64/factor
+	return d * factor, rest, ok && err == nil && d <= math.MaxInt64/factor //nolint:durationcheck // factor has no unit
 }
 
 // ParseSQL is Parse with Flink's conventions: the case of a unit is ignored, and a number without one is in milliseconds. It

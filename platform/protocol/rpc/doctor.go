@@ -44,7 +44,7 @@ func CheckNATS(conn *nats.Conn, trouble func() string, space func() (used, limit
 		}
 		version := conn.ConnectedServerVersion()
 		if err := embednats.CheckVersion(version); err != nil {
-			return []Finding{{Error, err.Error(), "upgrade the NATS server"}}, nil
+			return []Finding{{Error, err.Error(), "upgrade the NATS server"}}, nil //nolint:nilerr // the error is the finding
 		}
 		js, err := jsdomain.New(conn)
 		if err != nil {

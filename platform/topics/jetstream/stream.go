@@ -68,7 +68,7 @@ func orUnlimited(n int64) int64 {
 // The server may still be at the files of a stream of the same name that was deleted
 // a moment ago, and then says that it cannot make its store.
 const (
-	storeFailed nats_js.ErrorCode = 10049
+	storeFailed nats_js.ErrorCode = 10049 //nolint:staticcheck // storeTries is a count
 	storeTries                    = 5
 
 	// What it says where there are too few servers for a stream's replicas.
