@@ -325,12 +325,13 @@ tasks:
       - sh .ci/fuzz.sh {{.TIME}}
 
   test:race:long:
-    desc: Test the task runtime, sinks, the controller and the JetStream connector with the race detector (requires a C compiler)
+    desc: Test the task runtime, sinks, state on disk, views, the controller and topics with the race detector (requires a C compiler)
     cmds:
-      # The tests of control/wakeup and topics/embednats are omitted, because they provoke races inside nats.go and nats-server.
+      # The tests of control/wakeup are omitted, because they provoke races inside nats.go.
       - >-
         CGO_ENABLED=1 go test -tags light -vet=off -race -timeout 30m ./platform/engine/runtime ./platform/engine/worker
         ./platform/engine/operator/sink ./platform/control/agent ./platform/control/controller ./platform/topics/jetstream
+        ./platform/topics/embednats/... ./platform/store/state/disk ./platform/service/views/...
 
   test:console:connections:
     desc: Test the console's connection form against Kafka and MySQL (requires Chromium, Java and Maven)

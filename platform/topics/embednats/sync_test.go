@@ -287,6 +287,8 @@ func TestWhatIsWrittenIsOnTheDiskWithinTheIntervalOrTwoSyncs(t *testing.T) {
 					unsynced = nil
 					mu.Unlock()
 					time.Sleep(c.takes)
+					mu.Lock()
+					defer mu.Unlock()
 					for _, written := range takes {
 						worst = max(worst, time.Since(written))
 					}
@@ -297,7 +299,9 @@ func TestWhatIsWrittenIsOnTheDiskWithinTheIntervalOrTwoSyncs(t *testing.T) {
 				for i := range 2500 {
 					mu.Lock()
 					if i == 1000 { // behind the first rounds, which sync folders too
+						s.exposed.mu.Lock()
 						worst, s.exposed.longest = 0, 0
+						s.exposed.mu.Unlock()
 					}
 					if err := os.Truncate(block, int64(i)); err != nil {
 						t.Error(err)
