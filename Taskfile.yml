@@ -58,6 +58,7 @@ tasks:
     cmds:
       - task: checks
       - WEIR_TEST_SIZE=full go tool task test:all
+      - task: test:ibis
       - task: test:poison
 
   nightly:

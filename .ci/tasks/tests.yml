@@ -52,7 +52,6 @@ tasks:
     internal: true
     cmds:
       - task: test:python
-      - task: test:ibis
       - task: test:rust
       - task: test:java
       - task: test:typescript
