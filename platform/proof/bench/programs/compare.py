@@ -1,4 +1,4 @@
-"""Compares ordinary functions in `weir run` with the same logic in a plain program, also on wazero alone, and Python's with PyFlink.
+"""Compares ordinary functions in `weir run` with the same logic in a plain program, Rust's also on wazero alone, and Python's with PyFlink.
 
 The programs are in testdata. The exit status is 1 if their outputs differ. docs/internals/benchmarks.md describes the method.
 """
@@ -25,11 +25,8 @@ LANGUAGES = {
     "python": (100_000, "", "functions.py", [sys.executable, "native.py"]),
     "typescript": (100_000, "", "functions.ts", ["node", "native.ts"]),
 }  # fmt: skip
-# The command that builds the plain program for WASI, and its module.
-WASI = {
-    "rust": ("cargo build -q --release --example native --target wasm32-wasip1", "target/wasm32-wasip1/release/examples/native.wasm"),
-    "go": ("GOOS=wasip1 GOARCH=wasm go build -o native.wasm ./native", "native.wasm"),
-}
+# The command that builds the plain program for WASI, and its module. Go's would import the host's regular expressions.
+WASI = {"rust": ("cargo build -q --release --example native --target wasm32-wasip1", "target/wasm32-wasip1/release/examples/native.wasm")}
 PIPELINE = """pipeline: {0}
 module: {1}
 sources: {{in: {{topic: {0}, format: json, {2}}}}}

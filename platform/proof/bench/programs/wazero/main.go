@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"github.com/tetratelabs/wazero"
+	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 )
 
@@ -31,7 +32,28 @@ func run(ctx context.Context, args []string) error {
 	}
 	runtime := wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfig().WithCompilationCache(cache))
 	wasi_snapshot_preview1.MustInstantiate(ctx, runtime)
+	compiled, err := runtime.CompileModule(ctx, module)
+	if err != nil {
+		return err
+	}
+	if err := defineSDKImports(ctx, runtime, compiled); err != nil {
+		return err
+	}
 	config := wazero.NewModuleConfig().WithArgs(args...).WithStderr(os.Stderr).WithFSConfig(wazero.NewFSConfig().WithDirMount("/", "/"))
-	_, err = runtime.InstantiateWithConfig(ctx, module, config)
+	_, err = runtime.InstantiateModule(ctx, compiled, config)
+	return err
+}
+
+// defineSDKImports satisfies the imports of a program that uses the SDK's types. Calling one ends the program.
+func defineSDKImports(ctx context.Context, runtime wazero.Runtime, compiled wazero.CompiledModule) error {
+	const sdk = "weir"
+	host := runtime.NewHostModuleBuilder(sdk)
+	for _, f := range compiled.ImportedFunctions() {
+		if module, name, _ := f.Import(); module == sdk {
+			fail := api.GoFunc(func(context.Context, []uint64) { log.Fatalf("the program has called the import %s", name) })
+			host.NewFunctionBuilder().WithGoFunction(fail, f.ParamTypes(), f.ResultTypes()).Export(name)
+		}
+	}
+	_, err := host.Instantiate(ctx)
 	return err
 }
