@@ -14,7 +14,7 @@ import (
 // Only the time spent in the task's own operators is measured. The cost of the tasks downstream is derived from their
 // windows, so backpressure and barrier alignment do not make batches smaller.
 //
-// See docs/adr/0109-batch-sizes-follow-the-cost-per-row.md.
+// The alternative, unaligned checkpoints, would store in-flight rows, which a changed query could not read.
 const (
 	// initialCapacity applies until the first rows have been processed.
 	initialCapacity = 16

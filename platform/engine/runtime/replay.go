@@ -12,8 +12,9 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// Replay is a dead letter that the last checkpoint has not replayed. A task accepts it once, and records that in the same
-// checkpoint as its effects. See ADR 154.
+// Replay is a dead letter that the last checkpoint has not replayed. A task accepts it once, and records its ID in the
+// same checkpoint as its effects. A restart therefore keeps both or neither, and the sender can repeat the request until
+// a checkpoint contains the ID.
 type Replay struct {
 	deadletter.Letter
 	// IDs ends with the dead letter's ID, and contains no other dead letter of its operator and task.

@@ -38,8 +38,27 @@ type EdgeSpec struct {
 	NoWatermarks bool
 }
 
-// Task runs one parallel instance of a stage: one goroutine that owns the chain
-// and takes turns between commands, input and timers.
+// Task runs one parallel instance of a stage. The goroutine that calls Run owns the chain of operators and their state,
+// and alternates between commands, input and timers, so operators require no locks. Other goroutines send it commands
+// through channels, or use the fields that are atomic or guarded by mu. Committed and Durable call the operators
+// directly.
+//
+// Invariants:
+//   - A snapshot reflects all input before its barrier, and none after it. Elements that follow the barrier on a channel
+//     wait in held until the barrier has arrived on all channels. Feedback channels are the exception; see barrier.Loop.
+//   - The elements of a channel are handled in order. Once one is held, all later ones of its channel are held too. Held
+//     elements keep their credits, which bounds held and applies backpressure to the sender.
+//   - Operators are snapshotted in stream order, and the barrier is forwarded afterward. Rows that an operator emits at a
+//     barrier therefore belong to the same checkpoint downstream.
+//   - A checkpoint completes once per task, although both a trigger and a barrier can announce it. A task with open
+//     inputs waits for the barrier. A source, or a task whose inputs have ended, acts on the trigger, so checkpoints
+//     continue after a part of the job has finished.
+//   - The task owns the key groups that GroupsOf returns. Hash edges route rows with TaskOf, so the two functions must
+//     agree.
+//   - Processing time never decreases. A task with keyed state stores its clock in each checkpoint, so that expired
+//     values stay expired after a restart on a machine whose clock is behind.
+//
+// Any error or panic ends the task. A task is never restarted: a new one restores the last committed checkpoint.
 type Task struct {
 	id       TaskID
 	spec     TaskSpec

@@ -19,8 +19,16 @@ const (
 	Complete                 // the last barrier: snapshot, send it on, then handle what was held
 )
 
-// Aligner tracks which channels have passed the current barrier. A channel that
-// has ended counts as passed for every barrier.
+// Aligner tracks which input channels of a task have delivered the current barrier. It only returns decisions: the task
+// stores the held elements, and submits them again after Complete. The task's goroutine owns the Aligner.
+//
+// Invariants:
+//   - Between a channel's barrier and Complete, every element of that channel is held, including its next barrier and its
+//     end. Otherwise the snapshot would contain input that a restore delivers again.
+//   - A channel that has ended counts as having delivered every barrier, so a finished input does not block checkpoints.
+//     OnEnd can therefore return Complete.
+//   - At most one barrier is being aligned, and it is never abandoned. A different barrier on a channel that still owes
+//     the current one is an error, because it means that the sender has skipped a checkpoint.
 type Aligner struct {
 	passed  []bool
 	ended   []bool

@@ -38,8 +38,20 @@ type Message struct {
 	Bytes int
 }
 
-// Inbox is the queue of one task. Its capacity is the sum of the credits of its
-// channels, so that putting into it never waits.
+// Inbox is the input queue of one task. All channels of the task share C, and each channel has its own credits. The
+// receiving task's goroutine reads C and calls Done and Pace. Each Channel has one sending goroutine.
+//
+// Invariants:
+//   - An element takes a credit of its channel before it is queued, and the capacity of C is the sum of all credits.
+//     Writing to C therefore never blocks: a sender waits only for its own credits, and Put never waits.
+//   - The receiver calls Done once per message, after it has handled the message. A message that is held for barrier
+//     alignment keeps its credit, so the task can read on in C for the other channels without unbounded buffering.
+//   - The elements of a channel stay in order. Barriers and watermarks are meaningful only by their position among the
+//     batches.
+//   - A slow receiver withholds credits to keep barriers from waiting behind a long queue, but leaves each channel at
+//     least one.
+//
+// A queued batch carries one reference, which passes to the receiver or is released by Drop.
 type Inbox struct {
 	C        chan Message
 	channels []*Channel

@@ -29,7 +29,19 @@ const (
 	statusNotYet      = http.StatusServiceUnavailable
 )
 
-// Hub is the receiving side of a worker process.
+// Hub accepts the exchange connections of a worker process, and passes their elements to the inboxes of its tasks. It is
+// safe for concurrent use. Each connection has one goroutine that reads elements and one that returns credits.
+//
+// Invariants:
+//   - At most one attempt is open per Attempt.UID, and opening a newer one ends it. A connection is accepted only for the
+//     open attempt, so a sender that has missed a restart cannot add rows to the restored state.
+//   - A connection must name this worker's epoch, because another process can have taken over the address.
+//   - A channel is opened once per attempt. Senders keep no copy of what they have written, so a broken connection cannot
+//     be resumed. It fails the attempt, unless all channels had been opened and its own had ended.
+//   - The reader of a connection never waits for a task, because that would stall the other channels, whose barriers the
+//     task may be waiting for. An element without a credit is a protocol error.
+//   - After the function that Open returns has completed, no connection uses the attempt's inboxes, so they can be
+//     dropped.
 type Hub struct {
 	options Options
 
