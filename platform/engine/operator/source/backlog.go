@@ -2,8 +2,9 @@ package source
 
 import "github.com/weirstream/weir/platform/record/connector"
 
-// backlog tracks up to which time a split of an external system has been read. Readers of the pipeline's output
-// require that time (ADR 147). For a topic, the leader compares positions instead.
+// backlog tracks up to which time a split of an external system has been read. Readers of the pipeline's output require
+// that time, because they hold their watermarks back until the pipeline has caught up; see writerHold. For a topic, the
+// leader compares positions instead.
 type backlog struct {
 	readUntil int64 // all records that existed at this time have been emitted
 	// remaining is how many of the records that waited at measured have not been emitted.

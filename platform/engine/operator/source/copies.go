@@ -19,7 +19,9 @@ type period struct {
 	Opened int64 `json:"opened"` // wall clock, in microseconds
 }
 
-// copyFilter removes the replayed dead letters that a source must not process. See ADR 150.
+// copyFilter removes the replayed dead letters that a source must not process. A replay appends a copy of the record to
+// its topic, where every reader receives it. To count the record once, a source accepts only a copy that is addressed to
+// its pipeline, that no later change has superseded, and whose original it has not read again since the rejection.
 type copyFilter struct {
 	superseded func(context.Context, *connector.Copy) (bool, error)
 	id         operator.Identity

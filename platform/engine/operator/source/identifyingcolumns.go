@@ -9,8 +9,9 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// A retraction check compares all declared columns, although a query can use fewer. An invalid value in the others must not cost
-// the query its row. It becomes NULL in the row and in its retraction, so the two still match. See ADR 210.
+// A retraction check compares all declared columns, although a query can use fewer, because different rows can be equal
+// in the columns that the query reads. An invalid value in the others must not cost the query its row. It becomes NULL in
+// the row and in its retraction, so the two still match.
 
 func (d *partialDecoder) openIdentifying() {
 	fields, names := slices.Clone(d.schema.Fields), []string(nil)

@@ -12,8 +12,9 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// partialDecoder decodes a rejected record once for each of Config.Projections. See ADR 151.
-// In an upsert stream, it first deletes the key of the record, because the previous row is outdated.
+// partialDecoder decodes a rejected record once for each of Config.Projections. Queries share a source, and an invalid
+// value must remove the record only from the queries that read its column. In an upsert stream, the decoder first deletes
+// the key of the record, because the previous row is outdated.
 type partialDecoder struct {
 	project     func(*schema.Schema) connector.Projection
 	schema      *schema.Schema

@@ -17,9 +17,9 @@ const (
 	maxPendingUpdateBytes = 8 << 20
 )
 
-// pendingUpdates makes the same distinction as updatePairs, from the order of a split's rows alone (ADR 148). It removes
-// each update-before row from the stream, and emits it again directly before the row that decides it. Other rows do not
-// wait, and checkpoints store the undecided rows.
+// pendingUpdates makes the same distinction as updatePairs, from the order of a split's rows alone. It has no timeout, so
+// a slow producer cannot change the result. It removes each update-before row from the stream, and emits it again
+// directly before the row that decides it. Other rows do not wait, and checkpoints store the undecided rows.
 type pendingUpdates struct {
 	columns []int // of the primary key
 	upserts bool

@@ -27,7 +27,9 @@ const recoverTimeout = 10 * time.Second
 // maxFormatHeaderBytes limits each header that is stored for a replay.
 const maxFormatHeaderBytes = 256
 
-// redelivery tracks the records that a source has rejected, so that it can decode their dead letters. See ADR 154.
+// redelivery tracks the records that a source has rejected, so that it can decode their dead letters. Such dead letters
+// are replayed directly to the task, because a copy cannot be appended to a file or to another system's queue. With a
+// primary key, it also tracks later changes of the rejected keys, so that a replay does not overwrite a newer row.
 type redelivery struct {
 	source connector.SourceHooks
 	list   *deadletter.Watchlist

@@ -110,7 +110,21 @@ type Deps struct {
 	Replayed bool
 }
 
-// Operator reads the splits of one task.
+// Operator reads the splits of one task. Each split has a goroutine that reads ahead into a bounded queue, or shares one
+// with the other sources of a database log. The task's goroutine takes fetches from the queues in Poll, and owns the
+// progress of all splits. Committed can be called from any goroutine.
+//
+// Invariants:
+//   - Each split is read by one task: the one that the connector assigns, or else its index modulo the parallelism.
+//     Progress is stored by split ID, and every task is restored with that of all splits, so the parallelism can change.
+//   - The position of a split advances when the task emits a fetch, not when the reader returns it. A checkpoint
+//     therefore excludes the queued fetches, which are read again after a restore.
+//   - A barrier does not divide a database transaction, or the fetches that updateBoundary groups because they contain
+//     the two rows of an update. InTransaction delays the barrier, so that no checkpoint commits half of either.
+//   - The fetch limit does not change which rows are late. If it divides a fetch, a watermark that advances per fetch
+//     does so after the last part.
+//   - Positions are acknowledged to the external system when their checkpoint is durable, not when it is committed. The
+//     system can then discard the records, which a restore from an earlier checkpoint would require.
 type Operator struct {
 	deps   Deps
 	ctx    *operator.Context

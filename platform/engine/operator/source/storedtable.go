@@ -20,7 +20,8 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// StoredTable locates the rows of a CDC table in a checkpoint of another pipeline. See ADR 174.
+// StoredTable locates the rows of a CDC table in a checkpoint of another pipeline. The backfill of a failed pipeline runs
+// the previous query on these rows, because that pipeline cannot advance to the position of a new snapshot.
 type StoredTable struct {
 	// Operator and State name the keyed state whose values are the packed rows.
 	Operator   string           `json:"operator"`

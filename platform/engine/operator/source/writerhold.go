@@ -30,7 +30,8 @@ type pipelineInput interface {
 	Producers() (pipelines, others bool)
 }
 
-// writerHold keeps the watermark of a task from overtaking the pipelines that write to its topic (ADR 147).
+// writerHold keeps the watermark of a task from overtaking the pipelines that write to its topic. Otherwise most rows of
+// a writer that is catching up would be dropped as late.
 //
 // A writer interleaves its input partitions, so the watermark that the task computes from the rows is only a candidate.
 // The task polls the writers' progress and turns each response into a grant, which applies when the task has read the

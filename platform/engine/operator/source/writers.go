@@ -8,7 +8,8 @@ import (
 	"github.com/weirstream/weir/platform/topics/jetstream"
 )
 
-// WritersRequest asks for the progress of the pipelines that write to a source's topic (ADR 147).
+// WritersRequest asks for the progress of the pipelines that write to a source's topic. The source cannot infer their
+// watermarks from the rows; see writerHold.
 type WritersRequest struct {
 	Namespace string        `json:"namespace"`
 	Topic     string        `json:"topic"`
