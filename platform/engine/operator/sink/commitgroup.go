@@ -13,9 +13,10 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// commitGroup publishes the output of several sinks in one transaction per checkpoint. The sinks run in one task, and the
+// commitGroup publishes the output of several sinks in one transaction per checkpoint, so that readers of a database
+// never see a checkpoint partially applied. A transaction cannot span connections, so the sinks run in one task, and the
 // goroutine of the first one's committer publishes for all. Each sink keeps its own transactions in the checkpoint and
-// its own position in the destination, so a later revision can group them differently. See ADR 95.
+// its own position in the destination, so a later revision can group them differently.
 type commitGroup struct {
 	members      []*Operator
 	publishGroup func(context.Context, []connector.GroupMember) error // nil for a sink without Config.CommitGroup

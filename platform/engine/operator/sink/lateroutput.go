@@ -12,9 +12,9 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
-// A catalog that was restored from a copy, or recovered from a minority, lacks checkpoints whose output has been published. The
-// destination then contains marks that the restored checkpoint does not explain. A task looks for them once, before it publishes
-// anything. See ADR 112.
+// A catalog that was restored from a copy, or recovered from a minority, lacks checkpoints whose output has been
+// published. The destination then contains marks that the restored checkpoint does not explain. A task looks for them
+// once, before it publishes anything, and fails instead of repeating that output.
 
 // kindUncheckedAfter is the kind of the item that stores laterOutput.after until the destination has been checked, because an
 // unavailable destination does not delay checkpoints.

@@ -50,7 +50,8 @@ func marksOf(transactions []connector.Transaction) (marks []connector.Mark) {
 	return marks
 }
 
-// markTracker keeps the marks that a task's destination must contain; see connector.Mark and ADR 112.
+// markTracker keeps the marks that a task's destination must contain; see connector.Mark. A destination can return with
+// older data after a failover, and only a missing mark reveals that published output is lost.
 //
 // A task stores the marks of the writers that it owns: writer i belongs to task i modulo the parallelism. A restored
 // transaction can be dealt to another task, which then also tracks that writer's marks, but does not store them.

@@ -11,7 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// The pause between two retries of the pending rows; see connector.PendingRetrier and ADR 175.
+// The pause between two retries of the pending rows; see connector.PendingRetrier. Retries follow a timer instead of
+// checkpoints, because an idle pipeline takes none.
 const (
 	firstPendingRetry = 250 * time.Millisecond
 	maxPendingBackoff = 10 * time.Second

@@ -11,7 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
-// KindWatermark is the kind of the items that store the watermark of a topic sink's task at a barrier (ADR 147).
+// KindWatermark is the kind of the items that store the watermark of a topic sink's task at a barrier. Readers of the
+// topic use the watermark only after its checkpoint is published, so it cannot overtake its rows.
 //
 //	time (8 bytes, little-endian) | element.Status (1 byte)
 const KindWatermark = "sink-watermark"

@@ -20,7 +20,8 @@ const (
 )
 
 // retention keeps a task's output in later checkpoints: until it is published, and then for a limited time if it can be
-// published again. A checkpoint writes only its own output, and names the rest. See ADR 167.
+// published again. Checkpoints can thus continue while the destination is unavailable, and the sink can repair a
+// destination that has lost recent output. A checkpoint writes only its own output, and names the rest.
 type retention struct {
 	scope
 	task        int

@@ -73,7 +73,23 @@ func onDisk() func(context.Context) (bool, error) {
 	return func(context.Context) (bool, error) { return false, nil }
 }
 
-// Operator writes the rows of one task.
+// Operator writes the rows of one task. With exactly-once delivery, it runs a two-phase commit: Barrier prepares the rows
+// of an epoch as transactions and stores them in the snapshot, and the committer's goroutine publishes them after the
+// commit. The task, the committer, the linger timer and the goroutines of mark all use the writer, and hold mu while they
+// do.
+//
+// Invariants of exactly-once delivery:
+//   - No output is published before its checkpoint is committed, because a restart produces uncommitted output again.
+//   - All output before a barrier is either in the snapshot, or is published before the snapshot is acknowledged. The
+//     input of a committed checkpoint is not read again, so any other output would be lost in a restart.
+//   - Epochs are published in order, and the transaction IDs of a task increase. Destinations record the last ID to
+//     recognize published output.
+//   - A restored transaction may already be published, in whole or in part, so publishing must be idempotent.
+//   - The memory of a transaction returns to the writer only when it is published and no snapshot that is being written
+//     refers to it.
+//
+// With at-least-once delivery, the snapshot contains no output, and is acknowledged when the destination has stored all
+// earlier rows. A sink with Config.Deferred takes the exactly-once path instead.
 type Operator struct {
 	deps    Deps
 	ctx     *operator.Context
