@@ -15,7 +15,22 @@ import (
 	"github.com/weirstream/weir/platform/record/element"
 )
 
-// Job is a pipeline's tasks on this worker.
+// Job contains the tasks of one pipeline on this worker, and turns their snapshots into the worker's part of each
+// checkpoint. It outlives an attempt if some of its regions keep running. Tasks, the goroutine that writes a part and the
+// worker's callers all use it concurrently, and mu guards its mutable fields and those of its regions.
+//
+// Invariants:
+//   - One checkpoint is collected at a time, and its part is written when every task has delivered a snapshot. A barrier
+//     from another worker can arrive before the trigger, so such snapshots wait in early.
+//   - A part is never abandoned while the job runs: a failed write is retried. It contains the changes since the previous
+//     barrier, which no later snapshot repeats.
+//   - The job releases the frozen state of every snapshot that it receives, also if it discards the snapshot. It releases
+//     that of a written part before the acknowledgement, after which the next barrier can freeze the state again.
+//   - A repeated trigger starts nothing, and repeats the acknowledgement if there is one. A new leader relies on this to
+//     complete the checkpoint of its predecessor.
+//   - A region keeps running in a new attempt only if it has not failed, and no checkpoint has started since the restored
+//     one. Otherwise the changes that it has frozen for that checkpoint would be lost.
+//   - Running, Ended and Published are reported for all regions together, and only while all tasks and links are open.
 type Job struct {
 	restoreReads atomic.Uint64
 

@@ -195,7 +195,17 @@ func (s *Start) here(task int) bool {
 	return len(s.Slots) == 0 || task < len(s.Slots) && s.Slots[task].Epoch == s.Self
 }
 
-// Worker runs jobs.
+// Worker runs the tasks that are assigned to one process, as one Job per pipeline. It executes the leader's decisions,
+// and reports the results to Options.Reporter. It never restarts a task or starts a checkpoint by itself.
+//
+// A Worker is safe for concurrent use, except that the caller must serialize Start, Keep and Stop for each pipeline. The
+// lock guards only the maps, so that a slow start or stop does not delay other pipelines.
+//
+// Invariants:
+//   - Start rejects an attempt that is not newer than the running one. It stops the regions that restart, and waits for
+//     their tasks, before it creates their replacements.
+//   - Trigger, Committed and Durable take effect only for the running attempt. A delayed message of an earlier attempt
+//     must not start a checkpoint or publish output.
 type Worker struct {
 	options     Options
 	compactions chan struct{} // slots for large compactions
