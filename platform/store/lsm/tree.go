@@ -1,4 +1,5 @@
-// Package lsm is a log-structured merge tree whose lower levels are the segments of a checkpoint. See ADR 165.
+// Package lsm is a log-structured merge tree whose lower levels are the segments of a checkpoint. They are read in place,
+// so a restore does not have to copy the state first.
 //
 // A tree consists of a base, which is the state at a committed checkpoint, and of runs, which are temporary segments with
 // later changes. Each run belongs to an epoch, the time between two barriers. When a checkpoint commits, it becomes the base,
@@ -21,7 +22,17 @@ import (
 // maxFiles is the number of runs and of files being deleted at which Add waits.
 const maxFiles = 64
 
-// Tree is safe for concurrent use.
+// Tree is a base and a list of runs, in which a newer entry hides an older one. It is safe for concurrent use. Its owner
+// adds runs, while background goroutines merge them, replace the base and delete files.
+//
+// Invariants:
+//   - The segments of a version never change. Each update installs a new version, and a segment is closed only when no
+//     pinned version, merge or caller of Retain holds it, so iterators read without the lock.
+//   - Runs are ordered by age. A merge replaces adjacent runs, and keeps tombstones unless nothing older is read.
+//   - The base never moves to an older checkpoint. A run is dropped only if it is the oldest, the base contains its
+//     epoch, and its keys are in the task's key groups, because checkpoints omit other keys.
+//   - The tree does not protect its base from garbage collection. If a segment has been deleted, the read continues in
+//     the newest checkpoint, which has the same entries for every key that has not changed since.
 type Tree struct {
 	dir     *Dir
 	ctx     context.Context //nolint:containedctx // ends with Close, or with the task

@@ -12,8 +12,22 @@ import (
 	"github.com/weirstream/weir/platform/store/blob"
 )
 
-// Manifest is a checkpoint: which bytes, in order, are the state of a pipeline.
-// It is a value; BuildManifest makes the next one from the last.
+// Manifest describes a checkpoint: the byte ranges that make up the state of a pipeline. The leader derives each manifest
+// from the previous one with BuildManifest, and the checkpoint exists once the catalog has committed the manifest's
+// digest. A manifest has no lock. WriteManifest modifies it, and it must not be modified once it is shared, as by a
+// ManifestCache.
+//
+// Invariants:
+//   - A manifest lists all live state, so a restore never follows a chain of manifests. Garbage collection keeps what
+//     Objects returns, so every reference to stored bytes must be an Extent that extents visits.
+//   - Keyed state is incremental. The segments of an operator are ordered oldest first, and a newer entry hides an older
+//     one. Each segment is live only in its own key groups, and belongs to no task, so rescaling rewrites nothing.
+//   - Items are not incremental. Those that a task reports replace its previous ones, and a new attempt replaces the
+//     tasks of the old one. Only an item of KindRetained can keep the data of its predecessor.
+//   - Operators are sorted by name, and tasks by number. Lookups use binary search, and the encoding depends on that
+//     order.
+//   - The object's name contains the digest, so a repeated write is harmless, and two leaders cannot overwrite each
+//     other's manifests. ReadManifest verifies the digest.
 type Manifest struct {
 	Meta      Meta
 	Operators []OperatorState // by name

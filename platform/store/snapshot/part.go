@@ -6,8 +6,16 @@ import (
 	"slices"
 )
 
-// Part is what a worker reports of a checkpoint: where the bytes lie that its
-// tasks hold, small ones with it. It travels in the acknowledgement.
+// Part is one worker's contribution to a checkpoint. It locates the data that the worker has already stored, and contains
+// small data inline. The worker sends it in its acknowledgement, and the leader passes it to BuildManifest.
+//
+// Invariants:
+//   - Its segments contain only the changes since the previous barrier. No later checkpoint of the attempt may be
+//     committed without them.
+//   - The segments of one operator and checkpoint have disjoint key groups across all parts, so the order of the workers
+//     does not matter. BuildManifest rejects an overlap.
+//   - Merged changes the layout of the state, but not its content. BuildManifest can therefore ignore a merge whose
+//     inputs are no longer adjacent in the previous manifest.
 type Part struct {
 	ID          PartID
 	Operators   []PartOperator

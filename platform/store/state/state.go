@@ -102,11 +102,21 @@ type Keys struct {
 	Offsets []int32
 }
 
-// Backend holds the keyed state and the timers of one operator of one task.
+// Backend holds the keyed state and the timers of one operator of one task. Only the task's goroutine uses it, and the
+// task closes it. A backend is not durable by itself: Freeze passes its changes to a checkpoint, from which a new backend
+// is restored.
 //
-// Byte slices that it returns are views: they hold until the next call of any
-// method that writes, and must not be changed, save those of Mutable. Slices
-// given to it are copied.
+// Invariants:
+//   - Every change belongs to one generation, and Freeze returns each generation once. Checkpoints are incremental, so a
+//     write that is not recorded as a change is lost in the next restore. Modify a value in place only through Mutable.
+//   - All backends produce and load the same entries, which name their state instead of numbering it. A later revision
+//     can therefore choose another backend, and add, drop or reorder states.
+//   - A key always has the same hash. Its top bits are the key group, and segments are sorted by it, so a task can
+//     restore its key groups as a range at any parallelism.
+//   - A failed read never looks like an absent key. Methods without an error result panic with Failure instead.
+//
+// Returned byte slices are views, which are valid until the next call of a method that writes. They must not be modified,
+// except for those of Mutable. Slices that are passed in are copied. A Slot is valid until the next Advance or Freeze.
 type Backend interface {
 	// Advance sets the clock that times to live are measured by (processing
 	// time in microseconds, never running back) and drops a bounded number of
@@ -240,8 +250,11 @@ type Firing struct {
 	Timer Timer
 }
 
-// Frozen is what changed in one generation. It is read by another goroutine
-// while the task goes on writing to the next generation.
+// Frozen is an immutable view of the changes of one generation. Another goroutine reads it while the task writes to the
+// next generation, so later writes to the backend must not alter it.
+//
+// No later generation repeats these changes. The holder must therefore write them to a checkpoint, retrying if necessary,
+// or end the attempt. In both cases it must call Release, and the task must not call Freeze again before that.
 type Frozen interface {
 	// Entries yields the changes sorted by (Hash, State, Key, Sub): the order
 	// of segments. It may sort, and runs off the task's goroutine. It may be

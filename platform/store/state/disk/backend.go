@@ -17,7 +17,22 @@ import (
 // hot are the keys in memory. Methods that are not written here are its own.
 type hot = arena.Tier
 
-// Backend is a state.Backend on disk.
+// Backend is a state.Backend that keeps the keys in use in an in-memory tier, and the others in an lsm.Tree. The task's
+// goroutine owns it. One more goroutine, flushAll, writes frozen generations to the tree in order, and reports each one
+// through merged.
+//
+// Invariants:
+//   - A key in the tier has all of its entries and timers there, except for paged collections. The tier is authoritative
+//     for that key, and the tree can be out of date.
+//   - A changed key is evicted only after the tree contains its generation. Otherwise the next Resolve would read an old
+//     value.
+//   - The earliest timers of an evicted key are in a timer index, so that Due finds them without a scan of the tree.
+//   - Freeze returns all changes since the previous barrier, including those that were spilled. Their runs stay retained,
+//     and the directory outlives Close, until that result is released.
+//   - At most maxUnmerged generations wait to be written while the task continues, so a slow disk causes backpressure
+//     instead of unbounded memory use.
+//   - Local files are temporary, and a restart never reads them. A failed write is therefore not repaired: it is recorded
+//     in files, and fails the task at the next Advance or Freeze.
 type Backend struct {
 	hot
 	schema

@@ -24,7 +24,9 @@ const (
 // ErrDiskLimit is the failure of a backend that was stopped to keep a directory within its Limit.
 var ErrDiskLimit = errors.New("the worker's disk limit is reached")
 
-// Limit is a size limit that the file system does not enforce, such as that of a Kubernetes emptyDir; see ADR 124.
+// Limit is a size limit that the file system does not enforce, such as that of a Kubernetes emptyDir. Exceeding it would
+// evict the pod with all of its pipelines, so the store measures the directory periodically, and first fails the largest
+// backend.
 type Limit struct {
 	Dir   string // contains the store's directory, and other files that count toward the limit
 	Bytes int64  // 0 means no limit
