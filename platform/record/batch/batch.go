@@ -48,10 +48,23 @@ type Restriction struct {
 	Skip    []string // the IDs of the operators that have already processed the rows
 }
 
-// Batch is rows as columns. Columns, Times, Kinds and Hashes are indexed by
-// physical row; Sel, if not nil, names the physical rows that are meant, in
-// order. Whoever holds a Batch holds one reference and ends with Release or by
-// giving the batch away. Nothing of it may be changed after it was given away.
+// Batch is a set of rows in columnar form. Columns, Times, Kinds and Hashes are indexed by physical row. Sel, unless it
+// is nil, lists the selected physical rows in order, so filters and shuffles do not copy columns. Iterate with Len and
+// Row. An empty Sel selects no rows, whereas a nil Sel selects all.
+//
+// Batches and their buffers are pooled and reference-counted. Retain and Release can be called from any goroutine.
+//
+// Invariants:
+//   - Each holder owns one reference, and either releases it or passes it on. Passing a batch to Process, Emit or Send
+//     transfers the reference, even if the call fails.
+//   - Only the creator modifies a batch, and only before it passes the batch on. Several operators and tasks can then
+//     read it concurrently without locks. To change the selection, times, kinds or hashes, create a View, and give it new
+//     slices with Select or the Make methods: the slices that it inherits are shared.
+//   - No slice or string that points into a batch may outlive the reference, because the last Release makes the memory
+//     available for reuse immediately. A view holds a reference to its parent. The build tag weirpoison overwrites
+//     released memory to expose violations.
+//   - Hashes is nil, or contains the hashes of the key that the receiver uses. Keyer.Encode does not verify them, so
+//     clear Hashes in a view whose key differs. A wrong hash makes a key's state unreachable.
 type Batch struct {
 	Schema  *schema.Schema
 	Columns []frame.Column
