@@ -55,7 +55,20 @@ type Options struct {
 	MaxBytes int64 // 0 means DefaultMaxBytes
 }
 
-// Log implements tierblob.Log.
+// Log implements tierblob.Log on one JetStream stream per cluster. It is safe for concurrent use, and the controllers and
+// workers of a cluster share the stream.
+//
+// Invariants:
+//   - Only Delete removes an object, because a committed checkpoint can have its only copy here. A full stream rejects
+//     writes, and Prepare rejects a stream whose configuration can discard messages.
+//   - Append succeeds only when the object is durable. The acknowledgement suffices if NATS syncs every message, or if
+//     the stream has three replicas and Options.Strict is not set. Otherwise Append waits for a sync, and fails if NATS
+//     cannot confirm one.
+//   - A name always has the same content. A failed Append can leave some of its messages, which Read combines with those
+//     of a retry. An incomplete object is reported as not found.
+//   - The stream's leader answers all reads, because a replica may lack an object whose checkpoint is already committed.
+//   - Nothing is written or deleted while Options.ReadOnly returns an error, so that a copy of a cluster cannot damage
+//     the checkpoints of the original.
 type Log struct {
 	options Options
 	js      jetstream.JetStream

@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/platform/topics/embednats/verification"
 )
 
-// A consumer skips a message with a wrong checksum silently, and the gap looks like the messages of other partitions. Before a
-// reader passes a gap, the consumer's server therefore verifies the files of that range. See ADR 200.
+// A consumer skips a message with a wrong checksum silently, and the gap looks like the messages of other partitions.
+// Before a reader passes a gap, the consumer's server therefore verifies the files of that range.
 
 const (
 	// recentAge is the age up to which a message is still in its server's memory.

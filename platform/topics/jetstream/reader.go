@@ -13,7 +13,21 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/fetchsize"
 )
 
-// reader reads one partition.
+// reader reads one partition. It is not safe for concurrent use, but shares its tally with the other readers of its
+// Source.
+//
+// Invariants:
+//   - The position is the only record of progress. The consumer is ephemeral and acknowledges nothing, so a restore can
+//     continue at any position that the stream still covers.
+//   - The position of a fetch covers exactly the records that have been returned, down to a row within a frame. It
+//     excludes the message that was read ahead into held, also from its count.
+//   - An error that follows some rows is stored in failed, and is returned by the next call. The position does not pass
+//     the cause, so a reader that is restored from it detects the same loss.
+//   - Lost records are not skipped silently. The reader returns a *connector.DataLost, or with connector.SkipLoss reports
+//     the loss in its next fetch. A gap in the sequences proves no loss if the stream has several partitions, so the
+//     reader also counts messages; see tally and account.
+//   - A restored position is compared with the stream before reading starts, because the stream can have been trimmed,
+//     recreated or rolled back in the meantime.
 type reader struct {
 	cfg       SourceConfig
 	nc        *nats.Conn

@@ -79,7 +79,18 @@ func (c SinkConfig) Validate() error {
 	return nil
 }
 
-// Sink writes to a topic.
+// Sink writes to a topic. Its writers encode rows for their task, and Publish runs concurrently on the goroutine that
+// publishes committed transactions. With at-least-once delivery, the writers publish directly instead.
+//
+// Invariants of exactly-once delivery:
+//   - A transaction contains its encoded messages and their partitions, so every attempt to publish it sends the same
+//     records in the same order.
+//   - Each writer has its own subject per partition, and each write is conditional on that subject's last sequence. This
+//     makes Publish idempotent and fences a writer of an earlier attempt; see publisher.
+//   - The transactions of a writer are published in order, because only the subject's last message records the progress.
+//   - If retention limits can remove that message, a ledger in another stream records the progress too. If neither shows
+//     whether output was published, Publish returns connector.ErrInDoubt instead of guessing.
+//   - Partitions are published independently, so readers can see a transaction in one partition before another.
 type Sink struct {
 	cfg  SinkConfig
 	nc   *nats.Conn

@@ -20,9 +20,10 @@ import (
 	"github.com/weirstream/weir/platform/topics/topicarchive"
 )
 
-// A tiered topic moves its older messages to an archive in the object store; see ADR 186. The metadata of each stream names
-// its archive, whose root is announced before the stream is trimmed. Readers and sinks rely on these alone, so they
-// also follow a topic that becomes tiered while they run.
+// A tiered topic moves its older messages to an archive in the object store, where they keep their sequences and times,
+// so that positions and marks stay valid. The metadata of each stream names its archive, whose root is announced before
+// the stream is trimmed. Readers and sinks rely on these alone, so they also follow a topic that becomes tiered while
+// they run.
 
 // metadataArchive is the key whose value is the directory of the archive, which the name of a root can follow.
 const metadataArchive = "weir.archive"

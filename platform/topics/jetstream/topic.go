@@ -28,7 +28,17 @@ const (
 	DefaultNamespace  = "default"
 )
 
-// Topic says where a topic is: what the catalog knows of it.
+// Topic describes a topic and the JetStream streams that store it. It is a copy of the catalog's entry, is passed by
+// value, and holds no connection. Normalize fills in its defaults.
+//
+// Invariants:
+//   - The number of partitions is fixed, and Partition computes the same hash as the NATS subject mapping. Records with
+//     the same key therefore stay in order, whether Weir or a plain NATS client publishes them.
+//   - A partition is a set of subjects in one stream; see internalRoot. The partitions of a stream share its sequence
+//     numbers, so gaps within a partition are normal, and sequences of different streams cannot be compared.
+//   - Incarnation changes when a topic is recreated under the same name. Streams and positions store it, so that an old
+//     position is never applied to the sequences of a new stream.
+//   - Stream names and subjects are stored in NATS, so their forms cannot change without a migration.
 type Topic struct {
 	Namespace   string
 	Name        string
