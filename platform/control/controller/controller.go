@@ -94,7 +94,23 @@ type Options struct {
 	Clock func() time.Time
 }
 
-// Controller runs a scheduler.Core.
+// Controller runs a scheduler.Core, and supplies the clock, goroutines and I/O that the core lacks. It runs on every
+// controller node, but the core acts only on the leader. The goroutine that calls Run owns the core. Other goroutines
+// reach it through events and requests.
+//
+// Invariants:
+//   - Run does not wait for an action. Proposals and writes run on their own goroutines, and return their results as
+//     events. Messages to workers pass through the outbox, in order, because a worker can respond by calling Tell, whose
+//     queue only Run empties.
+//   - The core starts to lead only after this node has applied all Raft entries of earlier leaders, so it never acts on
+//     an outdated checkpoint or attempt.
+//   - A worker can see a catalog entry before the core does. catchUp therefore updates the core before it handles a
+//     report, which the core would otherwise drop as belonging to an unknown attempt.
+//   - A manifest is reported as written only when it is stored and Options.SyncTopics has completed. The record of a
+//     publication waits for that sync too. The catalog thus never refers to data that a power failure can remove.
+//   - A manifest that was started in another term is not reported, because an intervening leader may have deleted its
+//     files.
+//   - The core's time is monotonic, so setting the system clock does not expire leases or timeouts.
 type Controller struct {
 	options    Options
 	events     chan scheduler.Event
