@@ -1,5 +1,6 @@
 // Package views serves materialized views from their committed checkpoints: lookups by key, and subscriptions to changes.
-// It reads only the catalog and the object store, and feeds the pipelines that read views. See ADRs 36 and 177.
+// It also feeds the pipelines that read views. Rows come from the object store and never from tasks, whose state is
+// uncommitted and can be rolled back by a restart.
 package views
 
 import (
@@ -68,7 +69,21 @@ type Options struct {
 	Incomplete func(ctx context.Context, p *catalog.Pipeline, view string) *weirv1.IncompleteResult
 }
 
-// Service reads views. It is safe for concurrent use.
+// Service reads views on a controller. It is safe for concurrent use. Each view with subscribers has a feed, and the
+// tracker aligns the checkpoints of views that depend on each other. Close stops their goroutines.
+//
+// Invariants:
+//   - A Version is a view at one committed checkpoint, and is immutable. Readers share it without locks, and can read it
+//     while the pipeline is stopped.
+//   - Each Read compares the cached version with this node's catalog, so it never starts with an older checkpoint than
+//     the one that the node has applied.
+//   - Read does not protect its checkpoint from garbage collection. If a file is gone, it repeats the callback with a
+//     newer version, so the callback must be repeatable. Readers that require a fixed checkpoint hold a lease; see
+//     Leased.
+//   - A subscriber never delays a pipeline or another subscriber. If the changes that it requires are no longer
+//     available, it receives a new snapshot.
+//   - The service stores nothing durably. Epochs exist only in memory, and pipelines keep their cursors in their own
+//     checkpoints, from which a new leader continues.
 type Service struct {
 	options Options
 	cache   *snapshot.Cache

@@ -1,4 +1,6 @@
-// Package epoch decides at which checkpoints pipelines and queries read the views of other pipelines. See ADR 177.
+// Package epoch decides at which checkpoints pipelines and queries read the views of other pipelines. The latest
+// checkpoints of two pipelines can reflect different checkpoints of a common input, and combining them would produce
+// results that never existed.
 //
 // A reader of unrelated pipelines takes the latest checkpoint of each. If several paths lead to one pipeline, the reader
 // opens an epoch instead, which fixes that pipeline's checkpoint. Each pipeline on the paths, a member, then receives
@@ -25,7 +27,16 @@ type Checkpoint[C any] interface {
 // Cut contains one checkpoint per pipeline.
 type Cut[C any] map[string]C
 
-// Set contains the open epochs of a cluster.
+// Set contains the open epochs of a cluster, and the latest checkpoint of each pipeline. One lock of the caller must
+// guard the set and all of its readers. The set calls notify under that lock, so notify must not block or call back.
+//
+// Invariants:
+//   - A checkpoint becomes a member's entry only if it reflects the entries of all of the member's inputs. An entry is
+//     never replaced, so a complete epoch is a consistent cut.
+//   - A member receives its entries in the order in which the epochs were opened, so it never has to return to older
+//     input.
+//   - An epoch stays open until its last reader releases it, a member is forgotten, or a member's dependencies no longer
+//     match. Until then, the caller must protect the checkpoints that Entries returns from garbage collection.
 type Set[C Checkpoint[C]] struct {
 	notify func(pipeline string)
 	latest Cut[C]
