@@ -8,7 +8,8 @@ import (
 
 // The catalog has one format number per release, which Settings.Level stores. A node stops permanently at a command or
 // field that it does not support, and would diverge from the other nodes if its Apply returned a different result. The
-// catalog therefore keeps PreviousFormat until every process supports Format; see ADR 19.
+// catalog therefore keeps PreviousFormat until every process supports Format, which makes rolling upgrades possible. The
+// format is never lowered.
 const (
 	// Format is the catalog format of this release.
 	Format = 48

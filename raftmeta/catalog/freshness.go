@@ -1,6 +1,7 @@
 package catalog
 
-// Freshness is the setting of a pipeline that contains only materialized tables. See ADR 182.
+// Freshness is the setting of a pipeline that contains only materialized tables. Their views may lag, so new input does
+// not wake the sleeping job immediately, and one run processes the input of a whole interval.
 type Freshness struct {
 	// Ms is how far the views may lag behind their input. With 0, any input wakes the job.
 	Ms int64 `json:"ms"`

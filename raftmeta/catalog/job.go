@@ -112,7 +112,17 @@ type JobError struct {
 	Evidence Digest     `json:"evidence,omitzero"` // a blob with the whole report
 }
 
-// Job is a pipeline running, or how it last stood.
+// Job is the execution state of a pipeline. It is part of the immutable Pipeline. The commands enforce the following
+// invariants, so they also hold if a former leader or a delayed message proposes something outdated:
+//   - State changes only as transitions allows.
+//   - Attempt increases with each start, and fences the earlier attempts: a checkpoint is committed only for the current
+//     attempt, and only while all regions have tasks.
+//   - A committed ID is in Reserved and above Newest. Neither moves backward, even if a restore returns Last to an older
+//     checkpoint. Sinks recognize published output by its ID, so a reused ID would make them skip new output.
+//   - A restart publishes only the output in Last. A commit therefore replaces an unpublished Last only if it also
+//     records the publication, or belongs to the same attempt and contains the remaining output; see Commit.Overtakes.
+//   - A running job does not finish, sleep or stop while Last is unpublished, because no task would remain to publish the
+//     output. Only SetJobState.GiveUp overrides this, for a stop.
 type Job struct {
 	State JobState `json:"state"`
 	Since int64    `json:"since"`

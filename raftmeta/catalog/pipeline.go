@@ -39,8 +39,16 @@ const (
 	AtLeastOnce Delivery = "at_least_once"
 )
 
-// Pipeline is a named definition and the job that runs it. The uid is never
-// given again; object names, barriers and sink transactions carry it.
+// Pipeline is a named definition and the job that runs it. Like all entries, it is immutable once a State contains it.
+// Commands modify a clone, which shares everything but Job.Regions with the original.
+//
+// Invariants:
+//   - The UID is never reused. Object names and sink transactions contain it, so a new pipeline with the same name cannot
+//     be confused with its predecessor.
+//   - Every controller holds all entries in memory, so an entry is limited to MaxPipelineBytes, not counting Resyncs.
+//     Anything large is a blob that a digest names.
+//   - A commit or a failure is never rejected for its size. The limit is checked when the definition or the slots change,
+//     against the size that the entry can reach later, so worstBytes must account for a new field that can grow.
 type Pipeline struct {
 	UID       string   `json:"uid"`
 	Namespace string   `json:"ns"`
@@ -54,7 +62,8 @@ type Pipeline struct {
 	Succeeds *Succession `json:"succeeds,omitempty"`
 	// Succeeded: another has its name now, and it goes once it has stopped.
 	Succeeded bool `json:"succeeded,omitempty"`
-	// Divergences counts the events after which the destinations of sinks may not match the state. See ADR 156.
+	// Divergences counts the events after which the destinations of sinks may not match the state, such as a restore of
+	// an earlier checkpoint. It is stored here, and not in checkpoints, so that such a restore cannot reset it.
 	Divergences uint64 `json:"div,omitempty"`
 	// Restored is set if the pipeline has ever started from a savepoint.
 	Restored bool `json:"restored,omitempty"`

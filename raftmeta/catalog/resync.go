@@ -30,7 +30,8 @@ type ResyncRequest struct {
 	ID     int64        `json:"id"`
 }
 
-// Resyncs contains the requests that sources receive whenever they open. See ADR 174.
+// Resyncs contains the requests that sources receive whenever they open. They are stored in the catalog, and not sent to
+// tasks, because a request must survive a crash and reach a source that fails as soon as it opens.
 type Resyncs struct {
 	Requests []ResyncRequest `json:"requests"` // oldest first
 	// Attempt is the last attempt that may have started without the newest request.

@@ -20,7 +20,20 @@ type Digest = jobgraph.Digest
 // DefaultNamespace exists from the beginning and cannot be deleted.
 const DefaultNamespace = "default"
 
-// State is one version of the catalog. The zero value is not usable; see New.
+// State is one immutable version of the catalog. Any goroutine can read it without a lock. The zero value is not usable;
+// see New.
+//
+// Invariants:
+//   - Versions share their trees and entries, so nothing that is reachable from a State may be modified, including the
+//     entries that its methods return. A command copies an entry, and any slice that it changes, before it stores the
+//     copy. An unchanged entry keeps its pointer, by which the scheduler recognizes it.
+//   - Apply works on a draft, which it discards if the command is rejected, so no command requires undo logic. It also
+//     discards a draft without a recorded Change, so a command must record every change.
+//   - Apply is deterministic. Its result depends only on the state and the command, never on a clock, randomness or the
+//     order of a map. Otherwise the Raft replicas would diverge.
+//   - An entry in the Raft log must keep its result in later releases, which replay it. A change to the behavior of a
+//     command therefore depends on Settings.Level; see replay.go.
+//   - The indexes, such as names and saved, change in the same command as the entries from which they are derived.
 type State struct {
 	// Revision counts the commands that changed something.
 	Revision uint64

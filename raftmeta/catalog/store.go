@@ -13,7 +13,8 @@ const maxPendingTokens = 8
 const AnyToken = "*"
 
 // ClaimStore records a token before the leader writes it to the object store. Only a catalog that contains the token of
-// the store's newest claim owns the store; see ADR 118.
+// the store's newest claim owns the store, and may delete its garbage. The cluster ID would not suffice, because an
+// outdated copy of the catalog has the same ID, and would delete the checkpoints of the original.
 type ClaimStore struct {
 	// Held is the token that matches the store's newest claim, if any. Older tokens are forgotten.
 	Held string `json:"held,omitempty"`

@@ -14,7 +14,8 @@ const maxArchiveStreams = MaxPartitions
 
 var archiveID = regexp.MustCompile(`^` + ArchivePrefix + `[0-9a-z]{1,40}$`)
 
-// Tiering is set for a topic that keeps its history in the object store; see ADR 186.
+// Tiering is set for a topic that keeps its history in the object store. Each stream has an archive of its older
+// messages, and is trimmed only after CommitArchive has recorded a root that contains them.
 type Tiering struct {
 	// ID is the directory of the topic's objects.
 	ID string `json:"id"`
