@@ -24,7 +24,20 @@ const (
 	MaxConfigBytes       = 2 << 20
 )
 
-// Graph is the physical plan of one revision of a pipeline.
+// Graph is the physical plan of one revision of a pipeline. The catalog refers to it by the digest of its canonical
+// encoding. Tasks and caches share a decoded graph without locks, so copy the parts that you change.
+//
+// The runtime relies on the following invariants, which Validate checks and Decode does not:
+//   - The ID of a stage is its index, and an operator reads only the stage's inputs and earlier operators. A task can
+//     therefore snapshot its operators in the order of the list.
+//   - Operator IDs are unique in the graph, because checkpoints store state under them.
+//   - The parallelism is at most the number of key groups, so every task owns at least one.
+//   - The only cycles are feedback edges, each of which leads from a stage to itself. That stage also has another input.
+//     In any other cycle, tasks would wait for each other's barriers.
+//   - An edge has the schema of its upstream output, and every input of a stage is both fed and read.
+//
+// Stored graphs outlive releases, so their JSON field names and operator kinds cannot change without a migration. Decode
+// rejects unknown fields, because a graph that ran without them could compute different results.
 type Graph struct {
 	Version int     `json:"version"`
 	Stages  []Stage `json:"stages"`
