@@ -38,8 +38,22 @@ const (
 	retryPause    = 100 * millisecond
 )
 
-// Core is the scheduler of a leader. It is not safe for concurrent use: one
-// goroutine steps it. While it does not lead it only follows the catalog.
+// Core is the scheduler of a leader: a state machine whose Step turns an event into actions. It is not safe for
+// concurrent use, and the controller's event loop owns it. While the node does not lead, the core only follows the
+// catalog.
+//
+// Invariants:
+//   - The same calls produce the same actions, so that a simulation can be replayed from its seed. Time and the random
+//     seed are inputs, and the order of actions must not depend on the iteration order of a map.
+//   - The catalog is the only durable state. The core changes it by proposing commands, and forgets its jobs and workers
+//     when it loses the leadership. A new leader must be able to rebuild them from the catalog and the workers' reports.
+//   - A report about an attempt that has ended is ignored, as are the results of proposals from an earlier leadership.
+//   - A job has at most one checkpoint in progress. Aborting it fails the attempt, because no later checkpoint would
+//     contain the changes of its epoch. For the same reason, a new leader completes the checkpoint that the workers
+//     report, before it reserves IDs and triggers its own.
+//   - A proposed commit is aborted only after the catalog has rejected it. If the result is unknown, the core proposes it
+//     again, because it may be in the Raft log, and sinks may be publishing its output.
+//   - A new leader grants every worker a whole Lease, because it cannot tell when its predecessor last renewed one.
 type Core struct {
 	interval   int64 // of checkpoints, unless a revision has its own
 	cpus       int64 // see OnDemand; 0: there are no on-demand checkpoints
