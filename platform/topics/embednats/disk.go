@@ -40,7 +40,7 @@ func (s *Server) answerDisk(clustered bool) (err error) {
 		if s.syncer == nil {
 			answer()
 		} else {
-			s.syncer.await(answer)
+			s.syncer.Await(answer)
 		}
 	})
 	return err

@@ -1,7 +1,6 @@
 package embednats
 
 import (
-	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
@@ -9,6 +8,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
 
 func TestAcknowledgedMessagesAreSyncedWhenDiskReturns(t *testing.T) {
@@ -25,9 +26,8 @@ func TestAcknowledgedMessagesAreSyncedWhenDiskReturns(t *testing.T) {
 	if lost, err := onDisk(t.Context()); lost || err != nil {
 		t.Errorf("lost %v, error %v", lost, err)
 	}
-	block := s.syncer.streams[filepath.Join(s.guard.dir, "jetstream", "$G", "streams", "S")]
-	if block == nil || block.last != 1 || block.size <= 0 {
-		t.Errorf("synced %+v", block)
+	if end := storecheck.LoadEnds(s.guard.dir)["S"]; end.Block != 1 || end.Size <= 0 {
+		t.Errorf("synced %+v", end)
 	}
 }
 

@@ -22,13 +22,15 @@ import (
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamindex"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/writethrough"
 )
 
 // DefaultSyncInterval is how long messages stay unsynced if nobody waits for them.
 const DefaultSyncInterval = 100 * time.Millisecond
 
 // jetStreamSync is how often JetStream itself syncs, and gives up room in its files;
-// what has been written is on the disk by then, see syncer.
+// what has been written is on the disk by then, see streamsync.
 const jetStreamSync = 2 * time.Minute
 
 // Limits and waits of the embedded server.
@@ -121,7 +123,7 @@ type Server struct {
 	recovery   *recovery
 	stop       context.CancelFunc // of the recovery and the background goroutines
 	background sync.WaitGroup
-	syncer     *syncer // nil in a cluster, where NATS syncs each message before it acknowledges the message
+	syncer     *streamsync.Syncer // nil in a cluster, where NATS syncs each message before it acknowledges the message
 	stopSyncer context.CancelFunc
 	disk       *nats.Conn // on which it says what is on the disk
 }
@@ -140,7 +142,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := replayJournal(dir, log.log); err != nil {
+	if err := streamsync.ReplayJournal(dir, log.log); err != nil {
 		return nil, fmt.Errorf("cannot replay the stream journal in %s: %w", o.DataDir, err)
 	}
 	out := &Server{early: o.AcknowledgeEarly, mappings: mapped}
@@ -158,7 +160,10 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	out.launcher.admit(true)
 	if o.Cluster == nil {
 		syncing, stop := context.WithCancel(context.Background())
-		out.stopSyncer, out.syncer = stop, startSyncer(syncing, dir, cmp.Or(o.SyncInterval, DefaultSyncInterval), o.UseJournal, out.guard, log.unsynced)
+		out.stopSyncer, out.syncer = stop, streamsync.New(streamsync.Config{
+			Dir: dir, UseJournal: o.UseJournal, Offline: out.guard.isOffline, Removed: out.guard.checkBlocks, Unlinked: out.guard.unlinked, Failed: log.unsynced,
+		})
+		go out.syncer.Run(syncing, cmp.Or(o.SyncInterval, DefaultSyncInterval))
 	}
 	watching, stop := context.WithCancel(context.Background())
 	out.stop = stop
@@ -179,10 +184,10 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		out.Close()
 		return nil, err
 	}
-	if o.Cluster != nil || commitsRenamesEarly(dir) {
+	if o.Cluster != nil || writethrough.CommitsRenamesEarly(dir) {
 		out.background.Go(func() {
 			var once sync.Once
-			keepNewBlocksWriteThrough(watching, dir, func(err error) {
+			writethrough.Run(watching, dir, func(err error) {
 				log.checkErrors(err)
 				once.Do(func() {
 					log.log.Warn("cannot control synchronous writes to new message blocks; writes can be slow, or a power failure can damage a stream that was just purged", "error", err)
@@ -353,7 +358,7 @@ func (s *Server) Close() {
 	s.launcher.stop()
 	if s.syncer != nil { // last, so that an orderly end leaves everything on the disk
 		s.stopSyncer()
-		<-s.syncer.done
+		<-s.syncer.Done()
 	}
 	s.recordShutdown()
 }

@@ -14,8 +14,8 @@ func (s *Server) watchStores(ctx context.Context) error {
 	} else {
 		s.background.Go(func() {
 			select {
-			case <-s.syncer.broken:
-				s.guard.log.fail(s.syncer.failure)
+			case <-s.syncer.Failed():
+				s.guard.log.fail(s.syncer.Err())
 			case <-ctx.Done():
 			}
 		})
@@ -29,12 +29,8 @@ func (s *Server) Failed() <-chan struct{} { return s.guard.log.failed }
 
 // Err returns the failure that closes Failed, or nil.
 func (s *Server) Err() error {
-	if s.syncer != nil {
-		select {
-		case <-s.syncer.broken:
-			return s.syncer.failure
-		default:
-		}
+	if s.syncer != nil && s.syncer.Err() != nil {
+		return s.syncer.Err()
 	}
 	return s.guard.log.err()
 }
@@ -46,7 +42,7 @@ func (s *Server) recordShutdown() {
 	}
 	err := s.guard.writeInventory(s.syncer != nil)
 	if err == nil && s.syncer != nil {
-		err = s.syncer.ends.remove()
+		err = s.syncer.RemoveEnds()
 	}
 	if err != nil {
 		s.guard.log.log.Warn("cannot record the files of the streams; the next start cannot detect every truncated or missing file", "error", err)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
 )
 
 // consumerChanges precede the stream and the consumer in the requests whose responses do not name the changed consumer.
@@ -51,8 +53,10 @@ func (w *inputWatch) message(subject, reply []byte) bool {
 		if rest, ok := strings.CutPrefix(call, prefix); ok && p.syncer != nil {
 			stream, name, _ := strings.Cut(rest, ".")
 			w.relay.await(string(reply), len(subject), func(ctx context.Context) error {
-				synced := p.syncer.urgentRound(clientWrite{files: consumerFiles(stream, name)})
-				return errors.Join(p.copies.confirm(consumerID{stream, name}), p.syncer.confirm(ctx, synced))
+				var changed streamsync.Write
+				changed.AddConsumer(stream, name)
+				synced := p.syncer.Urgent(changed)
+				return errors.Join(p.copies.confirm(consumerID{stream, name}), p.syncer.Confirm(ctx, synced))
 			})
 		}
 	}

@@ -3,15 +3,12 @@ package embednats
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore"
-	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 )
 
@@ -63,21 +60,4 @@ func (l *lengthRecorder) step(ctx context.Context) error {
 	}
 	l.streams = seen
 	return nil
-}
-
-// recordLengths extends the sums of some streams before a round acknowledges their messages.
-func (s *syncer) recordLengths(streams []string) {
-	if len(streams) == 0 {
-		return
-	}
-	slices.Sort(streams)
-	blocks := slices.Collect(maps.Keys(s.filled))
-	for _, name := range slices.Compact(streams) {
-		if one := s.streams[string(storecheck.Stream(s.journal.dir, name))]; one != nil && one.last != 0 {
-			blocks = append(blocks, one.newest)
-		}
-	}
-	for _, path := range blocks {
-		_ = blockfile.RecordLengths(path) // the lengthRecorder retries
-	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
 )
 
 // NATS reports these events only in its log. Tests compare the texts with the server's.
@@ -108,10 +109,10 @@ func (l *logger) checkErrors(values ...any) {
 			continue
 		}
 		if f, err := os.Open(failed.Path); err == nil {
-			_ = errors.Join(dropCache(f), f.Close()) // nothing else can be done
+			_ = errors.Join(streamsync.DropCache(f), f.Close()) // nothing else can be done
 		}
 		if synced {
-			l.fail(fmt.Errorf("%w: %w", errSyncFailed, err))
+			l.fail(fmt.Errorf("%w: %w", streamsync.ErrSyncFailed, err))
 		}
 	}
 }

@@ -290,3 +290,12 @@ func TestAnIntactConfigurationOutlastsItsChecksumFile(t *testing.T) {
 		t.Errorf("repaired %v: %v", repaired, err)
 	}
 }
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
 )
 
 // Limits of the client port.
@@ -41,7 +42,7 @@ type clientPort struct {
 	tls        *tls.Config // can be nil
 	tokens     bool
 	isOwner    func(net.Conn) bool // can be nil
-	syncer     *syncer             // nil if acknowledgements are not held
+	syncer     *streamsync.Syncer  // nil if acknowledgements are not held
 	consumers  consumerDirectory
 	reads      *readGuard // nil if no output but acknowledgements is held
 	copies     *consumerCopies
@@ -75,7 +76,7 @@ func newClientPort(o Options, pipe func() (net.Conn, error), log *slog.Logger) *
 }
 
 // open starts to accept clients. Acknowledgements wait for s, unless it is nil.
-func (p *clientPort) open(address string, s *syncer) (err error) {
+func (p *clientPort) open(address string, s *streamsync.Syncer) (err error) {
 	if p.listener, err = net.Listen("tcp", address); err != nil {
 		return fmt.Errorf("cannot open the NATS client port: %w", err)
 	}

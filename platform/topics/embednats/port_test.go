@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,22 +19,64 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
 )
 
-// openTestPort opens another client port of a server. The test runs the rounds of its syncer.
+// testPort is another client port of a server, with its own syncer.
+type testPort struct {
+	*clientPort
+	// rounds receives the files that have been synced since the last confirmation. The next one then waits for confirm.
+	rounds  chan []string
+	confirm chan struct{}
+	fails   atomic.Bool // every sync
+}
+
 func openTestPort(t *testing.T, s *Server, configure func(*clientPort)) *clientPort {
 	t.Helper()
-	p := newClientPort(Options{Memory: memory.NewRoot(64 << 20)}, s.Pipe, slog.New(slog.DiscardHandler))
+	return openSyncedPort(t, s, configure).clientPort
+}
+
+func openSyncedPort(t *testing.T, s *Server, configure func(*clientPort)) *testPort {
+	t.Helper()
+	p := &testPort{rounds: make(chan []string), confirm: make(chan struct{})}
+	p.clientPort = newClientPort(Options{Memory: memory.NewRoot(64 << 20)}, s.Pipe, slog.New(slog.DiscardHandler))
 	p.burstStall = time.Hour // on a loaded machine, a healthy client can pause for seconds
-	configure(p)
-	syncer := newSyncer(s.guard.dir, func(err error) { t.Error(err) })
+	configure(p.clientPort)
+	var mu sync.Mutex
+	var synced []string
+	ctx, stop := context.WithCancel(context.Background())
+	syncer := streamsync.New(streamsync.Config{
+		Dir: s.guard.dir, Failed: func(err error) { t.Error(err) },
+		Sync: func(path string) error {
+			if p.fails.Load() {
+				return streamsync.ErrSyncFailed
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			synced = append(synced, filepath.Join(filepath.Base(filepath.Dir(path)), filepath.Base(path)))
+			return nil
+		},
+		Unlinked: func() error {
+			select {
+			case p.rounds <- synced:
+				synced = nil
+			case <-ctx.Done():
+			}
+			select {
+			case <-p.confirm:
+			case <-ctx.Done():
+			}
+			return ctx.Err()
+		},
+	})
 	if err := p.open("127.0.0.1:0", syncer); err != nil {
 		t.Fatal(err)
 	}
+	go syncer.Run(ctx, time.Hour)
 	t.Cleanup(func() {
 		p.close()
-		syncer.watch.close()
-		syncer.blocks.closeAll()
+		stop()
+		<-syncer.Done()
 		if used := p.memory.Used(); used != 0 || p.transit != 0 {
 			t.Errorf("%d bytes are still reserved, and %d in transit", used, p.transit)
 		}
@@ -52,9 +95,9 @@ func dialPort(t *testing.T, p *clientPort) *nats.Conn {
 }
 
 func TestThePortConfirmsAWriteOnlyAfterItsFilesAreSynced(t *testing.T) {
-	p := openTestPort(t, start(t, Options{Listen: "127.0.0.1:0"}), func(*clientPort) {})
-	js, _ := jetstream.New(dialPort(t, p))
-	bystander := dialPort(t, p)
+	p := openSyncedPort(t, start(t, Options{Listen: "127.0.0.1:0"}), func(*clientPort) {})
+	js, _ := jetstream.New(dialPort(t, p.clientPort))
+	bystander := dialPort(t, p.clientPort)
 	bystander.Subscribe("echo", func(m *nats.Msg) { m.Respond(m.Data) })
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -79,27 +122,20 @@ func TestThePortConfirmsAWriteOnlyAfterItsFilesAreSynced(t *testing.T) {
 	} {
 		done := make(chan error, 1)
 		go func() { done <- write.do() }()
+		var synced []string
 		select {
 		case err := <-done:
 			t.Fatalf("%s returned %v before a sync", write.name, err)
-		case <-p.syncer.urgent:
+		case synced = <-p.rounds:
 		}
 		// Other clients do not wait, and their round trips leave time for an early acknowledgement.
 		if _, err := bystander.RequestWithContext(ctx, "echo", []byte(`{"n":1}`)); err != nil {
 			t.Fatal(err)
 		}
-		var mu sync.Mutex
-		var synced []string
-		p.syncer.sync = func(path string) error {
-			mu.Lock()
-			defer mu.Unlock()
-			synced = append(synced, filepath.Join(filepath.Base(filepath.Dir(path)), filepath.Base(path)))
-			return nil
-		}
 		if len(done) > 0 {
 			t.Fatalf("%s returned before a sync", write.name)
 		}
-		p.syncer.round()
+		p.confirm <- struct{}{}
 		if err := <-done; err != nil || write.file != "" && !slices.Contains(synced, write.file) {
 			t.Fatalf("%s returned %v after a sync of %v", write.name, err, synced)
 		}
@@ -112,11 +148,9 @@ func TestThePortConfirmsNothingAfterAFailedSync(t *testing.T) {
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "S", Subjects: []string{"s"}}); err != nil {
 		t.Fatal(err)
 	}
-	p := openTestPort(t, s, func(*clientPort) {})
-	client := dialRaw(t, p, "SUB reply 1\r\nPUB s reply 1\r\nx\r\n")
-	<-p.syncer.urgent
-	p.syncer.sync = func(string) error { return errSyncFailed }
-	p.syncer.round()
+	p := openSyncedPort(t, s, func(*clientPort) {})
+	p.fails.Store(true)
+	client := dialRaw(t, p.clientPort, "SUB reply 1\r\nPUB s reply 1\r\nx\r\n")
 	if rest, _ := io.ReadAll(client); strings.Contains(string(rest), "MSG") {
 		t.Errorf("the client received %q", rest)
 	}

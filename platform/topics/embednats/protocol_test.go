@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
 )
 
 // scanInChunks returns the responses in a stream, and the size of its incomplete last message.
@@ -57,7 +58,7 @@ func FuzzScanner(f *testing.F) {
 			for _, read := range storedReads {
 				read.watch(&w, consumerID{}, []byte(payload))
 			}
-			new(clientWrite).add([]byte(payload))
+			addResponse(new(streamsync.Write), []byte(payload))
 		}
 	})
 }

@@ -1,17 +1,6 @@
 package embednats
 
-import (
-	"errors"
-	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
-
-	"github.com/nats-io/nats-server/v2/server"
-
-	"github.com/weirstream/weir/platform/topics/embednats/filestore"
-	"github.com/weirstream/weir/platform/topics/embednats/filestore/blockfile"
-)
+import "github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 
 // PurgePoint returns the highest sequence, up to wanted, before which a stream can be purged safely. It is 0 if none exists.
 //
@@ -22,19 +11,5 @@ func (s *Server) PurgePoint(stream string, wanted uint64) (point uint64, err err
 	if config == nil || config.SyncAlways {
 		return wanted, nil
 	}
-	dir := filepath.Join(config.StoreDir, server.DEFAULT_GLOBAL_ACCOUNT, filestore.StreamsDir, stream, filestore.BlocksDir)
-	entries, err := os.ReadDir(dir)
-	for _, e := range entries {
-		if _, ok := blockfile.Number(e.Name()); !ok {
-			continue
-		}
-		first, err := blockfile.FirstSequence(filepath.Join(dir, e.Name()))
-		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, fs.ErrNotExist) {
-			return 0, err
-		}
-		if first <= wanted {
-			point = max(point, first)
-		}
-	}
-	return point, err
+	return storecheck.Stream(s.guard.dir, stream).BlockStart(wanted)
 }

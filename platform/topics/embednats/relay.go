@@ -16,6 +16,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
 )
 
 const (
@@ -33,7 +35,7 @@ var errSlowClient = errors.New("slow client")
 type page struct {
 	data []byte
 	// synced is done when the last acknowledgement that ends in the page is durable. It is nil if there is none.
-	synced *confirmation
+	synced *streamsync.Confirmation
 	// holds must succeed before the page is sent.
 	holds []hold
 }
@@ -223,19 +225,20 @@ func (r *relay) stalled(err error) error {
 // receive queues the server's output until the server closes the connection.
 func (r *relay) receive(server net.Conn) {
 	var confirms bool
-	var written clientWrite
+	var written streamsync.Write
 	watch := outputWatch{relay: r}
 	output := scanner{started: watch.message}
 	if r.port.syncer != nil {
-		output.response = func(payload []byte) { confirms = written.add(payload) || confirms }
+		output.response = func(payload []byte) { confirms = addResponse(&written, payload) || confirms }
 	}
 	_ = readChunks(server, func(chunk []byte) error { // any error ends the connection
-		confirms, written.files, written.streams = false, nil, written.streams[:0]
+		confirms = false
+		written.Reset()
 		r.received.Add(int64(len(chunk)))
 		err := output.scan(chunk)
-		var synced *confirmation
+		var synced *streamsync.Confirmation
 		if confirms {
-			synced = r.port.syncer.urgentRound(written)
+			synced = r.port.syncer.Urgent(written)
 		}
 		r.queue(chunk, synced, watch.take(), false)
 		return err
@@ -246,7 +249,7 @@ func (r *relay) receive(server net.Conn) {
 	r.queue(notice, nil, nil, true)
 }
 
-func (r *relay) queue(chunk []byte, synced *confirmation, holds []hold, last bool) {
+func (r *relay) queue(chunk []byte, synced *streamsync.Confirmation, holds []hold, last bool) {
 	r.mu.Lock()
 	added := 0
 	for len(chunk) > 0 {
@@ -264,12 +267,15 @@ func (r *relay) queue(chunk []byte, synced *confirmation, holds []hold, last boo
 		r.port.hold(r, int64(added)*pageBytes)
 	}
 	r.mu.Unlock()
-	signal(r.wake)
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
 }
 
 // accepts reports whether output can be appended without delaying the page's acknowledgements by another sync.
-func (p *page) accepts(synced *confirmation) bool {
-	return len(p.data) < pageBytes && (synced == nil || p.synced == nil || p.synced == synced || p.synced.succeeded())
+func (p *page) accepts(synced *streamsync.Confirmation) bool {
+	return len(p.data) < pageBytes && (synced == nil || p.synced == nil || p.synced == synced || p.synced.Succeeded())
 }
 
 // deliver writes the queued output to the client, in order.
@@ -303,7 +309,7 @@ func (r *relay) next(ctx context.Context) (p *page, err error) {
 		r.mu.Unlock()
 		switch {
 		case p != nil && p.synced != nil:
-			return p, r.port.syncer.confirm(ctx, p.synced)
+			return p, r.port.syncer.Confirm(ctx, p.synced)
 		case p != nil:
 			return p, nil
 		case ended:

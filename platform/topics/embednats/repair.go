@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
 )
 
 // Repaired is a stream that Repair has made usable.
@@ -27,7 +28,7 @@ func Repair(dataDir string, dryRun bool) (repaired []Repaired, err error) {
 	if IsClusterMember(dataDir) {
 		g.options.Cluster = &Cluster{}
 	}
-	if err := errors.Join(storecheck.PutBack(dataDir), replayJournal(dataDir, g.log.log)); err != nil {
+	if err := errors.Join(storecheck.PutBack(dataDir), streamsync.ReplayJournal(dataDir, g.log.log)); err != nil {
 		return nil, err
 	}
 	inventory := storecheck.LoadInventory(dataDir)

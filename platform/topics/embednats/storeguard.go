@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/topics/embednats/filestore"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamindex"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
 )
 
 const (
@@ -332,7 +333,7 @@ func (g *storeGuard) writeInventory(synced bool) error {
 		_, valid := s.Config()
 		return damaged[s] != nil || !valid
 	})
-	sync := syncFile
+	sync := streamsync.File
 	if synced {
 		sync = func(string) error { return nil }
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/platform/topics/embednats/filestore/storecheck"
+	"github.com/weirstream/weir/platform/topics/embednats/filestore/streamsync"
 )
 
 const (
@@ -203,7 +204,7 @@ func TestAFailedSyncInNATSEndsTheServer(t *testing.T) {
 		t.Errorf("a failed write does not lead to a restart of JetStream: %v", s.Err())
 	}
 	s.guard.log.Errorf("RAFT [a - b] Critical write error: %v", &fs.PathError{Op: "sync", Path: "1.blk", Err: syscall.EIO})
-	if <-s.Failed(); !errors.Is(s.Err(), errSyncFailed) || !errors.Is(s.launcher.start(t.Context(), true), errSyncFailed) {
+	if <-s.Failed(); !errors.Is(s.Err(), streamsync.ErrSyncFailed) || !errors.Is(s.launcher.start(t.Context(), true), streamsync.ErrSyncFailed) {
 		t.Errorf("the server has failed with %v", s.Err())
 	}
 }

@@ -1,10 +1,7 @@
 package embednats
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"time"
 )
 
@@ -23,26 +20,14 @@ func (s *Server) StartSync() (wait func(context.Context) error) {
 	if s == nil || s.syncer == nil {
 		return func(context.Context) error { return nil }
 	}
-	round := s.syncer.nextRound()
-	s.syncer.request()
-	return func(ctx context.Context) error { return s.syncer.wait(ctx, round) }
+	return s.syncer.Request()
 }
 
-var errStopped = errors.New("cannot sync the embedded NATS server: it has stopped")
-
-// wait returns nil when a round has succeeded.
-func (s *syncer) wait(ctx context.Context, round <-chan struct{}) error {
-	select {
-	case <-round:
-	case <-s.broken:
-	case <-s.done:
-	case <-ctx.Done():
+// Unsynced returns the longest time within the last two minutes for which acknowledged messages
+// were not synced to disk. It is 0 if messages are synced before they are acknowledged.
+func (s *Server) Unsynced() time.Duration {
+	if s.syncer == nil || !s.early {
+		return 0
 	}
-	switch {
-	case isClosed(round):
-		return nil
-	case isClosed(s.broken) || isClosed(s.done):
-		return cmp.Or(s.failure, errStopped)
-	}
-	return fmt.Errorf("cannot sync the embedded NATS server: %w", context.Cause(ctx))
+	return s.syncer.Unsynced()
 }

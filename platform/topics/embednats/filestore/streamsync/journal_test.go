@@ -1,4 +1,4 @@
-package embednats
+package streamsync
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sys/unix"
 
@@ -43,7 +44,7 @@ func replayed(t *testing.T, dir string, blocks map[string][]byte) map[string][]b
 			t.Fatal(err)
 		}
 	}
-	if err := replayJournal(restarted, slog.Default()); err != nil || len(readFiles(restarted, journalPrefix+"*")) > 0 {
+	if err := ReplayJournal(restarted, slog.Default()); err != nil || len(readFiles(restarted, journalPrefix+"*")) > 0 {
 		t.Fatalf("the journal remains: %v", err)
 	}
 	return readFiles(restarted, blockPattern)
@@ -72,16 +73,13 @@ func changeStream(t *testing.T, r *rand.Rand, js jetstream.JetStream, name strin
 }
 
 func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
-	r, server := rand.New(rand.NewPCG(testseed.Next(t), 0)), start(t, Options{})
-	js, err := jetstream.New(connect(t, server))
-	if err != nil {
-		t.Fatal(err)
-	}
+	r, dir := rand.New(rand.NewPCG(testseed.Next(t), 0)), t.TempDir()
+	nats, js := startNATS(t, dir)
 	// After the last stream is deleted, NATS removes the account's directory in the background, which can fail the next creation.
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "permanent"}); err != nil {
 		t.Fatal(err)
 	}
-	dir, disk, restored := server.guard.dir, sync.Map{}, 0
+	disk, restored := sync.Map{}, 0
 	s := newSyncer(dir, func(err error) { t.Error(err) })
 	defer s.watch.close()
 	defer s.blocks.closeAll()
@@ -99,7 +97,7 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 			}
 		}
 		if r.IntN(10) == 0 {
-			setBlockSizes(t, server, 1<<(10+r.IntN(14)))
+			setBlockSizes(t, nats, 1<<(10+r.IntN(14)))
 		}
 		ageDirectories(dir)
 		blocks, durable := readFiles(dir, blockPattern), map[string][]byte{}
@@ -133,8 +131,8 @@ func TestTheJournalRestoresUnsyncedMessagesAndChangesNoOthers(t *testing.T) {
 }
 
 // setBlockSizes lets streams start new blocks early, as slow ones do.
-func setBlockSizes(t *testing.T, s *Server, size uint64) {
-	stores, err := filestore.Streams(s.launcher.get().GlobalAccount())
+func setBlockSizes(t *testing.T, s *server.Server, size uint64) {
+	stores, err := filestore.Streams(s.GlobalAccount())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -181,7 +179,7 @@ func TestAReleasedJournalRestoresTheLogOfTheObjectStore(t *testing.T) {
 	w := journal.NewWriter(filepath.Join(dir, journalPrefix+"0000000000000001"))
 	err := errors.Join(os.MkdirAll(dir, 0o700), os.MkdirAll(filepath.Dir(log), 0o700), os.WriteFile(log, []byte("..anchor00man"), 0o600), w.Append([]byte(entry)))
 	w.Close()
-	if err := errors.Join(err, replayJournal(dir, slog.New(slog.DiscardHandler))); err != nil {
+	if err := errors.Join(err, ReplayJournal(dir, slog.New(slog.DiscardHandler))); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(log); string(got) != "..anchor00manifest" || len(readFiles(dir, journalPrefix+"*")) > 0 {

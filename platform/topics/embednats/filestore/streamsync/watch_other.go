@@ -1,6 +1,6 @@
 //go:build !linux
 
-package embednats
+package streamsync
 
 // watch reports no events on this platform, so each round checks all streams.
 type watch struct{}

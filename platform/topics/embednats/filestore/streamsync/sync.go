@@ -1,4 +1,6 @@
-package embednats
+// Package streamsync makes the files of a single JetStream server durable, without taking JetStream's locks. See
+// docs/internals/commits.md.
+package streamsync
 
 import (
 	"context"
@@ -39,7 +41,7 @@ const (
 	pollFor = 2 * time.Second
 )
 
-// syncer brings what streams have written to the disk.
+// Syncer brings what streams have written to the disk.
 //
 // JetStream would do it, but holds the lock of a stream's last block for as long as
 // the disk takes, and then that of the whole stream: nothing is stored or read
@@ -48,7 +50,7 @@ const (
 // another descriptor of the file is synced. JetStream still syncs, every two minutes.
 //
 // The kernel reports which streams are written to, because polling thousands of them would take more than a core.
-type syncer struct {
+type Syncer struct {
 	accounts  folder             // each has its streams in a folder of this name
 	streamsOf map[string]*folder // by account
 	streams   map[string]*stream // by folder
@@ -62,12 +64,12 @@ type syncer struct {
 	told      time.Time          // when it was said last that the disk does not sync
 	failed    func(error)
 	sync      func(path string) error
-	offline   func(path string) bool           // reports whether JetStream has closed the file's stream because of damage
-	removed   func(storecheck.Store, []uint64) // receives the blocks that have disappeared, or nil for the whole stream
-	unlinked  func() error                     // returns the damage of a stream that may be writing to a removed file
-	done      chan struct{}                    // closed when the last round is over
-	wanted    chan struct{}                    // somebody waits for a round
-	urgent    chan struct{}                    // a client waits for an acknowledgement
+	offline   func(path string) bool
+	removed   func(storecheck.Store, []uint64)
+	unlinked  func() error
+	done      chan struct{} // closed when the last round is over
+	wanted    chan struct{} // somebody waits for a round
+	urgent    chan struct{} // a client waits for an acknowledgement
 	exposed   exposure
 	journal   streamJournal
 	blocks    openBlocks
@@ -79,33 +81,56 @@ type syncer struct {
 	mu         sync.Mutex
 	waiting    []func()      // called when a round that begins from now on is over
 	next       chan struct{} // closed by one of those functions; nil until it is required
-	nextUrgent *confirmation // likewise
+	nextUrgent *Confirmation // likewise
 
 	written   []string // other files and directories that it syncs
 	published []string // the streams that have stored a message of a plain client
 }
 
-// startSyncer syncs until ctx ends, and then once more. What is written is on the disk
-// after the interval, or after twice what a sync takes if that is longer.
-func startSyncer(ctx context.Context, storeDir string, interval time.Duration, useJournal func() bool, guard *storeGuard, failed func(error)) *syncer {
-	s := newSyncer(storeDir, failed)
-	s.journal.enabled, s.offline, s.removed = useJournal, guard.isOffline, guard.checkBlocks
-	s.unlinked, s.ends = guard.unlinked, newEndLog(storeDir)
-	go s.run(ctx, interval)
-	return s
+// Config configures a Syncer. The functions are called on the goroutine of Run, and can be nil, except for Failed.
+type Config struct {
+	// Dir is the server's store directory.
+	Dir string
+	// UseJournal reports whether small appends may be made durable through the stream journal.
+	UseJournal func() bool
+	// Offline reports whether JetStream has closed the stream of a file because of damage.
+	Offline func(path string) bool
+	// Removed receives the blocks that have disappeared, or nil for the whole stream.
+	Removed func(storecheck.Store, []uint64)
+	// Unlinked returns the damage of a stream that may be writing to a removed file. It is called before each confirmation.
+	Unlinked func() error
+	// Failed receives the errors that a later round retries.
+	Failed func(error)
+	// Sync replaces File. It is called concurrently.
+	Sync func(path string) error
 }
 
-func newSyncer(storeDir string, failed func(error)) *syncer {
-	return &syncer{
-		accounts: folder{path: filepath.Join(storeDir, server.JetStreamStoreDir)}, streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{},
-		again: []string{storeDir, filepath.Dir(storeDir)}, since: time.Now().Add(-settled), failed: failed, sync: syncFile, done: make(chan struct{}), wanted: make(chan struct{}, 1),
-		urgent: make(chan struct{}, 1), offline: func(string) bool { return false }, removed: func(storecheck.Store, []uint64) {},
-		unlinked: func() error { return nil },
-		broken:   make(chan struct{}), journal: streamJournal{dir: storeDir, sync: syncFile}, blocks: newOpenBlocks(), filled: map[string]bool{},
+// New returns a Syncer that is not running yet.
+func New(c Config) *Syncer {
+	if c.Offline == nil {
+		c.Offline = func(string) bool { return false }
+	}
+	if c.Removed == nil {
+		c.Removed = func(storecheck.Store, []uint64) {}
+	}
+	if c.Unlinked == nil {
+		c.Unlinked = func() error { return nil }
+	}
+	if c.Sync == nil {
+		c.Sync = File
+	}
+	return &Syncer{
+		accounts: folder{path: filepath.Join(c.Dir, server.JetStreamStoreDir)}, again: []string{c.Dir, filepath.Dir(c.Dir)},
+		streamsOf: map[string]*folder{}, streams: map[string]*stream{}, busy: map[*stream]bool{}, filled: map[string]bool{},
+		failed: c.Failed, sync: c.Sync, offline: c.Offline, removed: c.Removed, unlinked: c.Unlinked, since: time.Now().Add(-settled),
+		done: make(chan struct{}), broken: make(chan struct{}), wanted: make(chan struct{}, 1), urgent: make(chan struct{}, 1),
+		journal: streamJournal{dir: c.Dir, enabled: c.UseJournal, sync: c.Sync}, blocks: newOpenBlocks(), ends: newEndLog(c.Dir),
 	}
 }
 
-func (s *syncer) run(ctx context.Context, interval time.Duration) {
+// Run syncs until ctx ends, and then once more. A write is durable after the interval, or after twice the duration of a sync if
+// that is longer.
+func (s *Syncer) Run(ctx context.Context, interval time.Duration) {
 	defer close(s.done)
 	defer s.watch.close()
 	defer s.blocks.closeAll()
@@ -142,7 +167,7 @@ func (s *syncer) run(ctx context.Context, interval time.Duration) {
 }
 
 // pause waits for the next round, which is sooner if somebody waits for it; false: it is the last.
-func (s *syncer) pause(ctx context.Context, least, most time.Duration) bool {
+func (s *Syncer) pause(ctx context.Context, least, most time.Duration) bool {
 	earliest, timer := time.Now().Add(least), time.NewTimer(most)
 	defer timer.Stop()
 	for wanted := s.wanted; ; wanted = nil {
@@ -159,73 +184,9 @@ func (s *syncer) pause(ctx context.Context, least, most time.Duration) bool {
 	}
 }
 
-// await calls done when everything that has been written up to now is on the disk. It returns false if the limit of
-// waiting calls is reached.
-func (s *syncer) await(done func()) bool {
-	defer s.request()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.waiting) >= maxWaiting {
-		return false
-	}
-	s.waiting = append(s.waiting, done)
-	return true
-}
-
-// nextRound returns a channel that is closed when everything that has been written up to now is on the disk. It does not
-// start the round.
-func (s *syncer) nextRound() <-chan struct{} {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.next == nil {
-		next := make(chan struct{})
-		s.next, s.waiting = next, append(s.waiting, func() { close(next) })
-	}
-	return s.next
-}
-
-// urgentRound joins the next round on behalf of a client, and starts it as soon as the current one has ended. The round also syncs
-// the files of a write.
-func (s *syncer) urgentRound(w clientWrite) *confirmation {
-	defer signal(s.urgent)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.published = append(s.published, w.streams...)
-	for _, name := range w.files {
-		s.written = append(s.written, filepath.Join(s.accounts.path, name))
-	}
-	if s.nextUrgent == nil {
-		c := &confirmation{done: make(chan struct{})}
-		s.nextUrgent, s.waiting = c, append(s.waiting, func() {
-			c.loss = s.unlinked()
-			close(c.done)
-		})
-	}
-	return s.nextUrgent
-}
-
-// request starts the next round after the shortest pause.
-func (s *syncer) request() { signal(s.wanted) }
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
-
 // round syncs what has been written since the last one: whether there was anything, and
 // whether all of it is on the disk.
-func (s *syncer) round() (synced, whole bool) {
+func (s *Syncer) round() (synced, whole bool) {
 	if s.failure != nil {
 		return false, false
 	}
@@ -267,7 +228,7 @@ func (s *syncer) round() (synced, whole bool) {
 }
 
 // syncFiles syncs files and directories, and leaves any that cannot be opened to the next round.
-func (s *syncer) syncFiles(paths []string) {
+func (s *Syncer) syncFiles(paths []string) {
 	if len(paths) == 0 {
 		return
 	}
@@ -275,7 +236,7 @@ func (s *syncer) syncFiles(paths []string) {
 	paths = slices.Compact(paths)
 	errs := s.syncAll(paths)
 	for i, err := range errs {
-		if err != nil && !errors.Is(err, errSyncFailed) && s.offline(paths[i]) { // it must not delay the other streams permanently
+		if err != nil && !errors.Is(err, ErrSyncFailed) && s.offline(paths[i]) { // it must not delay the other streams permanently
 			syncWithoutOpening(s.journal.dir)
 			errs[i] = nil
 		} else if err != nil {
@@ -288,10 +249,10 @@ func (s *syncer) syncFiles(paths []string) {
 }
 
 // report ends all confirmations after a failed fsync, and logs other errors at a limited rate.
-func (s *syncer) report(err error) {
+func (s *Syncer) report(err error) {
 	switch {
 	case err == nil || s.failure != nil:
-	case errors.Is(err, errSyncFailed):
+	case errors.Is(err, ErrSyncFailed):
 		s.failure = err
 		close(s.broken)
 	case time.Since(s.told) > repeatAfter:
@@ -300,7 +261,7 @@ func (s *syncer) report(err error) {
 	}
 }
 
-func (s *syncer) syncAll(paths []string) []error {
+func (s *Syncer) syncAll(paths []string) []error {
 	var wait sync.WaitGroup
 	room := make(chan struct{}, maxSyncs)
 	errs := make([]error, len(paths))

@@ -1,4 +1,4 @@
-package embednats
+package streamsync
 
 import (
 	"bytes"
@@ -48,7 +48,7 @@ type stream struct {
 
 // unsynced lists files with new messages, changed configurations, and directories with new files. It adds small appends
 // to the journal instead.
-func (s *syncer) unsynced() (paths []string) {
+func (s *Syncer) unsynced() (paths []string) {
 	clear(s.filled)
 	s.began, s.unread = time.Now(), nil
 	paths = s.changed(paths, &s.accounts)
@@ -105,7 +105,7 @@ func (s *syncer) unsynced() (paths []string) {
 }
 
 // poll makes the rounds examine a stream's directories, unless it has been deleted.
-func (s *syncer) poll(one *stream) {
+func (s *Syncer) poll(one *stream) {
 	s.blocks.close(one)
 	if s.streams[one.path] == one {
 		s.busy[one] = true
@@ -113,7 +113,7 @@ func (s *syncer) poll(one *stream) {
 }
 
 // enter updates the streams of an account.
-func (s *syncer) enter(in *folder) {
+func (s *Syncer) enter(in *folder) {
 	there := make(map[string]bool, len(in.names))
 	for _, name := range in.names {
 		if strings.HasPrefix(name, ".") {
@@ -138,14 +138,14 @@ func (s *syncer) enter(in *folder) {
 }
 
 // changed adds a directory whose entries have changed since the last round.
-func (s *syncer) changed(paths []string, f *folder) []string {
+func (s *Syncer) changed(paths []string, f *folder) []string {
 	if s.read(f) && !f.changed.Before(s.since) {
 		paths = append(paths, f.path)
 	}
 	return paths
 }
 
-func (s *syncer) unsyncedOf(paths []string, one *stream) []string {
+func (s *Syncer) unsyncedOf(paths []string, one *stream) []string {
 	before := len(paths)
 	if paths = s.changed(paths, &one.folder); len(paths) > before {
 		for _, name := range one.names { // a configuration is replaced by renaming a new file
@@ -162,7 +162,7 @@ func (s *syncer) unsyncedOf(paths []string, one *stream) []string {
 }
 
 // reportRemoved passes on the blocks that are no longer listed, before the round acknowledges any message in them.
-func (s *syncer) reportRemoved(one *stream, before []string) {
+func (s *Syncer) reportRemoved(one *stream, before []string) {
 	numbers := []uint64{} // even without any, JetStream can have replaced a removed block
 	for _, name := range before {
 		if n, ok := blockfile.Number(name); ok {
@@ -175,7 +175,7 @@ func (s *syncer) reportRemoved(one *stream, before []string) {
 }
 
 // newMessages adds a stream's newest block if it has changed, unless the journal accepts the change.
-func (s *syncer) newMessages(paths []string, one *stream) []string {
+func (s *Syncer) newMessages(paths []string, one *stream) []string {
 	if one.last == 0 { // JetStream can be writing to a block that was removed while it was empty
 		s.removed(storecheck.Store(one.path), nil)
 		s.ends.set(one.path, storecheck.End{})
@@ -198,7 +198,7 @@ func (s *syncer) newMessages(paths []string, one *stream) []string {
 
 // readAppend advances a stream's size and anchor, and reports whether its newest block requires no sync. It avoids os.File,
 // which doubles the number of system calls.
-func (s *syncer) readAppend(one *stream) (durable bool, err error) {
+func (s *Syncer) readAppend(one *stream) (durable bool, err error) {
 	fd, err := s.blocks.open(one)
 	if err != nil {
 		return false, err
@@ -234,7 +234,7 @@ func (s *syncer) readAppend(one *stream) (durable bool, err error) {
 }
 
 // newBlocks finds the newest block, and adds the blocks that were filled or replaced since the last round.
-func (s *syncer) newBlocks(paths []string, one *stream) []string {
+func (s *Syncer) newBlocks(paths []string, one *stream) []string {
 	before, first := one.last, uint64(math.MaxUint64)
 	one.last, one.oldest = 0, storecheck.OldestBlock{}
 	for _, name := range one.blocks.names {
@@ -270,7 +270,7 @@ func (s *syncer) newBlocks(paths []string, one *stream) []string {
 func (s *stream) block(n uint64) string { return blockfile.Path(s.blocks.path, n) }
 
 // read lists a directory if it may have changed, and reports whether it has. After an error, the round confirms nothing.
-func (s *syncer) read(f *folder) bool {
+func (s *Syncer) read(f *folder) bool {
 	now := time.Now()
 	info, err := os.Stat(f.path)
 	if err == nil && f.sure && info.ModTime().Equal(f.changed) {
@@ -298,4 +298,21 @@ func (s *syncer) read(f *folder) bool {
 	again := sure || !info.ModTime().Equal(f.changed) || !slices.Equal(names, f.names)
 	f.changed, f.sure, f.names = info.ModTime(), sure, names
 	return again
+}
+
+// recordLengths extends the sums of some streams before a round acknowledges their messages.
+func (s *Syncer) recordLengths(streams []string) {
+	if len(streams) == 0 {
+		return
+	}
+	slices.Sort(streams)
+	blocks := slices.Collect(maps.Keys(s.filled))
+	for _, name := range slices.Compact(streams) {
+		if one := s.streams[string(storecheck.Stream(s.journal.dir, name))]; one != nil && one.last != 0 {
+			blocks = append(blocks, one.newest)
+		}
+	}
+	for _, path := range blocks {
+		_ = blockfile.RecordLengths(path) // the server retries periodically
+	}
 }

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package embednats
+package streamsync
 
 import (
 	"os"
@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dropCache does nothing, because other kernels invalidate or keep rewriting the pages of a failed write.
-func dropCache(*os.File) error { return nil }
+// DropCache does nothing, because other kernels invalidate or keep rewriting the pages of a failed write.
+func DropCache(*os.File) error { return nil }
 
 // syncWithoutOpening syncs all file systems, which includes the files that cannot be opened.
 func syncWithoutOpening(string) { _ = unix.Sync() }

@@ -1,4 +1,4 @@
-package embednats
+package streamsync
 
 import (
 	"os"
@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// dropCache removes the clean pages of a file from the page cache.
-func dropCache(f *os.File) error { return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
+// DropCache removes the clean pages of a file from the page cache.
+func DropCache(f *os.File) error { return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
 
 // syncWithoutOpening syncs the file system of a directory, which includes the files that cannot be opened.
 func syncWithoutOpening(dir string) {

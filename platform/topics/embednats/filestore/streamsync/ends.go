@@ -1,4 +1,4 @@
-package embednats
+package streamsync
 
 import (
 	"bytes"
@@ -17,7 +17,7 @@ const (
 	endsSyncInterval = time.Second
 )
 
-// endLog writes storecheck.EndsFile. The zero value writes nothing.
+// endLog writes storecheck.EndsFile.
 type endLog struct {
 	dir      string
 	file     *os.File                  // nil if the file must be replaced
@@ -36,7 +36,7 @@ func newEndLog(storeDir string) endLog {
 func (l *endLog) set(dir string, e storecheck.End) {
 	name := filepath.Base(dir)
 	before := l.ends[name]
-	if l.dir == "" || before == e {
+	if before == e {
 		return
 	}
 	if l.ends[name], l.entries = e, storecheck.AppendEnd(l.entries, name, e); e.Size == 0 {
@@ -91,3 +91,6 @@ func (l *endLog) remove() error {
 	l.close()
 	return storecheck.RemoveEnds(l.dir)
 }
+
+// RemoveEnds removes the file of the ends, which an inventory has replaced. Run must have returned.
+func (s *Syncer) RemoveEnds() error { return s.ends.remove() }

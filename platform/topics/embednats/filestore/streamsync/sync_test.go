@@ -1,4 +1,4 @@
-package embednats
+package streamsync
 
 import (
 	"context"
@@ -27,12 +27,8 @@ import (
 func TestEveryFileThatAStreamWritesIsSynced(t *testing.T) {
 	seed := testseed.Next(t)
 	r := rand.New(rand.NewPCG(seed, 0))
-	server := start(t, Options{})
-	js, err := jetstream.New(connect(t, server))
-	if err != nil {
-		t.Fatal(err)
-	}
-	dir := server.guard.dir
+	dir := t.TempDir()
+	_, js := startNATS(t, dir)
 	s := newSyncer(dir, func(err error) { t.Error(err) })
 	defer s.watch.close()
 	defer s.blocks.closeAll()
@@ -167,7 +163,7 @@ func TestWhoWaitsIsCalledBehindARoundThatBeganLater(t *testing.T) {
 	block := filepath.Join(msgs, "1.blk")
 	var synced, called []string
 	wait := func(who string) {
-		s.await(func() {
+		s.Await(func() {
 			slices.Sort(synced)
 			called = append(called, who+" behind "+strings.Join(slices.Compact(synced), " "))
 		})
@@ -202,16 +198,15 @@ func TestWhoWaitsIsCalledBehindARoundThatBeganLater(t *testing.T) {
 
 func TestAFailedFsyncIsNeverRetriedAndConfirmed(t *testing.T) {
 	dir, _ := folderWith(t, 1)
-	server := &Server{syncer: newSyncer(dir, func(err error) { t.Errorf("the failure was treated as temporary: %v", err) })}
-	s := server.syncer
-	s.sync = func(string) error { return errSyncFailed }
-	s.await(func() { t.Error("the sync was confirmed") })
+	s := newSyncer(dir, func(err error) { t.Errorf("the failure was treated as temporary: %v", err) })
+	s.sync = func(string) error { return ErrSyncFailed }
+	s.Await(func() { t.Error("the sync was confirmed") })
 	s.round()
 	s.sync = func(string) error { return nil } // as Linux does
-	s.await(func() { t.Error("a later sync was confirmed") })
+	s.Await(func() { t.Error("a later sync was confirmed") })
 	s.round()
-	if err := server.Sync(t.Context()); !errors.Is(err, errSyncFailed) || !errors.Is(server.Err(), errSyncFailed) {
-		t.Errorf("Sync returned %v, and Err %v", err, server.Err())
+	if err := s.Request()(t.Context()); !errors.Is(err, ErrSyncFailed) || !errors.Is(s.Err(), ErrSyncFailed) {
+		t.Errorf("Sync returned %v, and Err %v", err, s.Err())
 	}
 }
 
@@ -236,7 +231,7 @@ func TestAFileThatCannotBeOpenedIsSyncedInALaterRound(t *testing.T) {
 		return nil
 	}
 	called := false
-	s.await(func() { called = true })
+	s.Await(func() { called = true })
 	s.round()
 	s.round()
 	if called || tries != 2 || told != 1 {
@@ -250,14 +245,14 @@ func TestAFileThatCannotBeOpenedIsSyncedInALaterRound(t *testing.T) {
 }
 
 func TestAFileThatIsGoneNeedsNoSync(t *testing.T) {
-	if err := syncFile(filepath.Join(t.TempDir(), "1.blk")); err != nil {
+	if err := File(filepath.Join(t.TempDir(), "1.blk")); err != nil {
 		t.Error(err)
 	}
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := syncFile(filepath.Join(file, "1.blk")); err == nil || errors.Is(err, os.ErrNotExist) {
+	if err := File(filepath.Join(file, "1.blk")); err == nil || errors.Is(err, os.ErrNotExist) {
 		t.Errorf("%v", err)
 	}
 }
@@ -266,7 +261,7 @@ func TestAFileThatIsGoneNeedsNoSync(t *testing.T) {
 // several speeds, and measures how long each write had to wait for a sync that began behind it.
 func TestWhatIsWrittenIsOnTheDiskWithinTheIntervalOrTwoSyncs(t *testing.T) {
 	for _, c := range []struct{ takes, want time.Duration }{
-		{time.Millisecond, DefaultSyncInterval}, {30 * time.Millisecond, DefaultSyncInterval}, {45 * time.Millisecond, DefaultSyncInterval},
+		{time.Millisecond, syncInterval}, {30 * time.Millisecond, syncInterval}, {45 * time.Millisecond, syncInterval},
 		{200 * time.Millisecond, 400*time.Millisecond + leastPause},
 	} {
 		t.Run(c.takes.String(), func(t *testing.T) {
@@ -295,7 +290,7 @@ func TestWhatIsWrittenIsOnTheDiskWithinTheIntervalOrTwoSyncs(t *testing.T) {
 					return nil
 				}
 				ctx, stop := context.WithCancel(t.Context())
-				go s.run(ctx, DefaultSyncInterval)
+				go s.Run(ctx, syncInterval)
 				for i := range 2500 {
 					mu.Lock()
 					if i == 1000 { // behind the first rounds, which sync folders too

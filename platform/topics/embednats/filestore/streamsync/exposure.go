@@ -1,4 +1,4 @@
-package embednats
+package streamsync
 
 import (
 	"sync"
@@ -28,11 +28,5 @@ func (e *exposure) worst() time.Duration {
 	return max(e.longest, e.before)
 }
 
-// Unsynced returns the longest time within the last two minutes for which acknowledged messages
-// were not synced to disk. It is 0 if messages are synced before they are acknowledged.
-func (s *Server) Unsynced() time.Duration {
-	if s.syncer == nil || !s.early {
-		return 0
-	}
-	return s.syncer.exposed.worst()
-}
+// Unsynced returns the longest time within the last two minutes for which a write was not durable.
+func (s *Syncer) Unsynced() time.Duration { return s.exposed.worst() }

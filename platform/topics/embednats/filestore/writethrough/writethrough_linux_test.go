@@ -1,4 +1,4 @@
-package embednats
+package writethrough
 
 import (
 	"errors"
@@ -52,7 +52,7 @@ func TestAnEmptiedStreamKeepsItsSequenceThroughAPowerCut(t *testing.T) {
 	js := open(dir)
 	var watching sync.WaitGroup
 	t.Cleanup(watching.Wait)
-	watching.Go(func() { keepNewBlocksWriteThrough(t.Context(), dir, func(err error) { t.Error(err) }) })
+	watching.Go(func() { Run(t.Context(), dir, func(err error) { t.Error(err) }) })
 
 	const rounds, messages = 3, 11
 	ways := map[string]func(jetstream.Stream) error{

@@ -1,4 +1,4 @@
-package embednats
+package streamsync
 
 import (
 	"bytes"
@@ -24,9 +24,9 @@ type blockAppend struct {
 	data   []byte
 }
 
-// replayJournal restores the messages that blocks have lost in a power failure, and removes the journal. It must run
+// ReplayJournal restores the messages that blocks have lost in a power failure, and removes the journal. It must run
 // before JetStream opens the streams.
-func replayJournal(dir string, log *slog.Logger) error {
+func ReplayJournal(dir string, log *slog.Logger) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -107,7 +107,7 @@ func repairBlock(path string, appends []blockAppend) error {
 			return err
 		}
 	}
-	return syncFile(path)
+	return File(path)
 }
 
 // completes reports whether found is an incomplete copy of the entry.

@@ -1,4 +1,4 @@
-package embednats
+package writethrough
 
 import (
 	"bufio"
@@ -36,13 +36,13 @@ const (
 // blockPath is the path of a message block in JetStream's directory. A leading dot marks a stream that is being deleted.
 var blockPath = []string{server.DEFAULT_GLOBAL_ACCOUNT, filestore.StreamsDir, "[^.]*", filestore.BlocksDir, "*" + blockfile.Suffix}
 
-// keepNewBlocksWriteThrough makes the file system sync each write to a block that has no message yet, until ctx ends.
+// Run makes the file system sync each write to a block that has no message yet, until ctx ends.
 //
 // JetStream deletes an emptied block without syncing the next one, which then has the only record of the stream's last
 // sequence. After a power cut, the replica is behind its own Raft snapshot and waits for a leader. If that happens to
 // two replicas, the stream may never have a leader again. Blocks inherit the attribute from their directory, so a late
-// event costs only speed. See ADR 184.
-func keepNewBlocksWriteThrough(ctx context.Context, storeDir string, warn func(error)) {
+// event costs only speed.
+func Run(ctx context.Context, storeDir string, warn func(error)) {
 	fd, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
 	if err != nil {
 		warn(fmt.Errorf("start inotify: %w", err))

@@ -1,4 +1,4 @@
-package embednats
+package streamsync
 
 import "time"
 

@@ -1,0 +1,2 @@
+// Package writethrough makes the file system sync the writes to those files of JetStream that it replaces without a sync.
+package writethrough

@@ -1,5 +1,0 @@
-//go:build !linux
-
-package embednats
-
-func commitsRenamesEarly(string) bool { return false }
