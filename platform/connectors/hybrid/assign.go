@@ -7,25 +7,41 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// historyOnOneTask implements connector.SplitAssigner for historical splits that must consult each other, because a rename moves
-// a file between them.
-type historyOnOneTask struct{ *Source }
-
-// Hooks implements connector.HookProvider.
-func (h historyOnOneTask) Hooks() connector.SourceHooks {
-	hooks := h.Source.Hooks()
-	hooks.Assigner = h
-	return hooks
+// assigner implements connector.SplitAssigner for both sources. One task reads all historical splits, because a rename can move a
+// file between them.
+type assigner struct {
+	live connector.SplitAssigner // nil if the live source has none
 }
 
-func (historyOnOneTask) Restore([]string)     {}
-func (historyOnOneTask) Excludes(string) bool { return false }
-
-// Assign distributes the live splits by their partition numbers.
-func (historyOnOneTask) Assign(split connector.Split, parallelism int) int {
-	if strings.HasPrefix(split.ID, past) {
-		return 0
+// Restore passes on the live splits.
+func (a assigner) Restore(splits []string) {
+	if a.live == nil {
+		return
 	}
-	partition, _ := strconv.Atoi(split.ID[strings.LastIndexAny(split.ID, " /")+1:]) // a split without a number goes to task 0
+	var own []string
+	for _, id := range splits {
+		if id, ok := strings.CutPrefix(id, live); ok {
+			own = append(own, id)
+		}
+	}
+	a.live.Restore(own)
+}
+
+// Excludes reports whether the live source excludes a split.
+func (a assigner) Excludes(split string) bool {
+	id, isLive := strings.CutPrefix(split, live)
+	return isLive && a.live != nil && a.live.Excludes(id)
+}
+
+// Assign leaves the live splits to their source, or distributes them by their partition numbers.
+func (a assigner) Assign(split connector.Split, parallelism int) int {
+	id, isLive := strings.CutPrefix(split.ID, live)
+	switch {
+	case !isLive:
+		return 0
+	case a.live != nil:
+		return a.live.Assign(connector.Split{ID: id}, parallelism)
+	}
+	partition, _ := strconv.Atoi(id[strings.LastIndexAny(id, " /")+1:]) // a split without a number goes to task 0
 	return partition % parallelism
 }

@@ -180,9 +180,7 @@ func (o sourceOptions) open(ctx context.Context, env connector.Env, rows *schema
 	if err != nil {
 		return nil, fmt.Errorf("cannot open the source for live data: %w", err)
 	}
-	s := New(Config{Past: before, Live: after, Column: o.column, Until: o.until, NATS: env.Ours.(topic.Cluster).NATS, Log: env.Log})
-	if cfg.Lanes > 1 {
-		return historyOnOneTask{s}, nil
-	}
-	return s, nil
+	return New(Config{
+		Past: before, Live: after, PastOnOneTask: cfg.Lanes > 1, Column: o.column, Until: o.until, NATS: env.Ours.(topic.Cluster).NATS, Log: env.Log,
+	}), nil
 }

@@ -20,6 +20,8 @@ import (
 type Config struct {
 	// Past is the bounded source. Its splits do not change.
 	Past, Live connector.Source
+	// PastOnOneTask is set if one task must read all splits of Past.
+	PastOnOneTask bool
 	// Column is the time column of both sources. Rows before Until, in microseconds, are taken from Past, and all
 	// others from Live. Rows with a NULL time are taken from both.
 	Column int
@@ -51,10 +53,16 @@ const (
 	live = "live "
 )
 
-// Hooks implements connector.HookProvider. It omits the other hooks of the live source, which would receive the split
-// names and the records of both sources.
+// Hooks implements connector.HookProvider. It has the hooks of the live source, except those that concern both sources.
 func (s *Source) Hooks() connector.SourceHooks {
-	return connector.SourceHooks{Own: connector.SourceHooksOf(s.cfg.Live).Own, Join: s.Join, Settle: s.Settle}
+	hooks := connector.SourceHooksOf(s.cfg.Live)
+	hooks.Join, hooks.Settle = s.Join, s.Settle
+	if hooks.Assigner != nil || s.cfg.PastOnOneTask {
+		hooks.Assigner = assigner{live: hooks.Assigner}
+	}
+	// These would also apply to the splits, the positions or the records of the historical source.
+	hooks.Hold, hooks.CheckEnded, hooks.ConcurrentOpen, hooks.Project, hooks.Recover = nil, nil, false, nil, nil
+	return hooks
 }
 
 // Splits returns the historical splits, then the live ones.

@@ -218,8 +218,34 @@ func TestChangedHistoricalSplitsAreRejectedWhileTheyAreRead(t *testing.T) {
 
 func TestOneTaskReadsAllHistoricalSplits(t *testing.T) {
 	for id, task := range map[string]int{past + "0": 0, past + "1": 0, live + "1": 1, live + "5": 2, live + "orders/4": 1} {
-		if got := (historyOnOneTask{}).Assign(connector.Split{ID: id}, 3); got != task {
+		if got := New(Config{Live: list{}, PastOnOneTask: true}).Hooks().Assigner.Assign(connector.Split{ID: id}, 3); got != task {
 			t.Errorf("split %s: got task %d, want %d", id, got, task)
 		}
+	}
+}
+
+// selection is a live source that assigns its own splits, as a Kafka source with several topics does.
+type selection struct {
+	list
+	restored []string
+}
+
+func (s *selection) Hooks() connector.SourceHooks            { return connector.SourceHooks{Assigner: s} }
+func (s *selection) Restore(splits []string)                 { s.restored = splits }
+func (s *selection) Excludes(split string) bool              { return split == "a/0" }
+func (s *selection) Assign(split connector.Split, _ int) int { return len(split.ID) }
+
+func TestTheLiveSourceAssignsAndRestoresItsOwnSplits(t *testing.T) {
+	topics := &selection{}
+	a := New(Config{Live: topics}).Hooks().Assigner
+	a.Restore([]string{live + "a/0", live + "bb/1", past + "a/0"})
+	if want := []string{"a/0", "bb/1"}; !slices.Equal(topics.restored, want) {
+		t.Errorf("restored %q, want %q", topics.restored, want)
+	}
+	if !a.Excludes(live+"a/0") || a.Excludes(live+"bb/1") || a.Excludes(past+"a/0") {
+		t.Error("another split than the live a/0 is excluded")
+	}
+	if got := []int{a.Assign(connector.Split{ID: live + "bb/1"}, 9), a.Assign(connector.Split{ID: past + "bb/1"}, 9)}; !slices.Equal(got, []int{4, 0}) {
+		t.Errorf("the splits have the tasks %v, want 4 and 0", got)
 	}
 }
