@@ -48,6 +48,11 @@ func New(rows *batch.Builder, decoder format.Decoder, cfg Config) *Decoder {
 	return &Decoder{Builder: rows, cfg: cfg, decoder: decoder, changes: changes}
 }
 
+// SetTopic changes Config.Topic and Config.Partition, for a caller that decodes single records of several splits.
+func (d *Decoder) SetTopic(topic string, partition int32) {
+	d.cfg.Topic, d.cfg.Partition = topic, partition
+}
+
 // Decode appends the rows of a record, or none if it fails. After a *format.Unready error, the caller must read the record
 // again. After any other error, the record is invalid; see Reject.
 //

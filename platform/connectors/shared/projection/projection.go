@@ -16,6 +16,7 @@ import (
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/csv"
 	"github.com/weirstream/weir/platform/record/recordmeta"
+	"github.com/weirstream/weir/platform/record/rowdecoder"
 )
 
 // Layout describes the records of a source. It provides the hooks Project and Recover.
@@ -39,42 +40,31 @@ func (l *Layout) Project(columns *schema.Schema) connector.Projection {
 		}
 	}
 	first := columns.Len() - len(metadata)
-	strict := l.decoder(columns.Fields[:first], l.Options.Lenient)
+	newDecoder := func(lenient bool) *rowdecoder.Decoder {
+		if d := l.decoder(columns.Fields[:first], lenient); d != nil {
+			return rowdecoder.New(batch.NewBuilder(columns), d, rowdecoder.Config{Metadata: metadata})
+		}
+		return nil
+	}
+	strict, lenient := newDecoder(l.Options.Lenient), sync.OnceValue(func() *rowdecoder.Decoder { return newDecoder(true) })
 	if strict == nil {
 		return nil
 	}
-	lenient := sync.OnceValue(func() format.Decoder { return l.decoder(columns.Fields[:first], true) })
-	rows := batch.NewBuilder(columns)
 	return func(r *connector.Raw) *batch.Batch {
-		record, kinds := format.Record{Key: r.Key, Value: r.Value, TimeMicros: r.TimeMicros, Headers: r.Headers}, []batch.Kind{batch.Insert}
-		decoder := strict
+		d := strict
 		if r.Lenient {
-			if decoder = lenient(); decoder == nil {
-				return nil
-			}
+			d = lenient()
 		}
-		var err error
-		changes, updating := decoder.(format.Changes)
-		if updating {
-			kinds, err = changes.DecodeChanges(rows, &record)
-		} else {
-			err = decoder.Decode(rows, &record)
-		}
-		if err != nil {
+		if d == nil {
 			return nil
 		}
-		for i, m := range metadata {
-			m.Append(rows.Column(first+i), &recordmeta.Record{Key: r.Key, TimeMicros: r.TimeMicros, Headers: r.Headers,
-				Topic: strings.TrimPrefix(r.Topic, l.OriginPrefix), Partition: r.Partition, Offset: int64(r.Sequence)}, len(kinds))
+		d.SetTopic(strings.TrimPrefix(r.Topic, l.OriginPrefix), r.Partition)
+		if d.Decode(&format.Record{Key: r.Key, Value: r.Value, TimeMicros: r.TimeMicros, Headers: r.Headers}, connector.Offset{Sequence: r.Sequence}) != nil {
+			return nil
 		}
-		for _, kind := range kinds {
-			if updating {
-				rows.EndChange(r.TimeMicros, kind)
-			} else {
-				rows.EndRow(r.TimeMicros)
-			}
-		}
-		return rows.Finish("", 0)
+		rows := d.Finish("", 0)
+		rows.Origin = nil // the caller knows where the record was read
+		return rows
 	}
 }
 
