@@ -1,10 +1,7 @@
 package shadow
 
 import (
-	"cmp"
-	"fmt"
 	"hash/maphash"
-	"maps"
 	"slices"
 	"strings"
 
@@ -68,49 +65,27 @@ func (c *comparison) diffRows(before, after *output, columns, key []string, visi
 
 // compareOutput reports the keys whose rows differ.
 func (c *comparison) compareOutput(before, after *output, columns, key []string) (*weirv1.ShadowOutput, error) {
-	out := &weirv1.ShadowOutput{Key: key}
+	out, listed := &weirv1.ShadowOutput{Key: key}, newListing()
 	err := c.withSpool(func(byKey *spool.Spool) error {
 		if err := c.diffRows(before, after, columns, key, func(k, row string, counts [2]int64) error {
-			if counts[spool.Expected] == counts[spool.Actual] {
-				return byKey.Add(spool.Change{Key: []byte(k)}) // only the key is counted
+			change := spool.Change{Key: []byte(k)}
+			if counts[spool.Expected] != counts[spool.Actual] {
+				change.Count = 1
+				listed.add(k, row, counts)
 			}
-			return cmp.Or(
-				byKey.Add(spool.Change{Key: []byte(k), Row: []byte(row), Side: spool.Expected, Count: counts[spool.Expected]}),
-				byKey.Add(spool.Change{Key: []byte(k), Row: []byte(row), Side: spool.Actual, Count: counts[spool.Actual]}))
+			return byKey.Add(change)
 		}); err != nil {
 			return err
 		}
 		return byKey.Each(func(g *spool.Group) error {
-			addKey(out, g)
+			if out.Keys++; g.Rows[spool.Expected].Len() > 0 {
+				out.DifferingKeys++
+			}
 			return nil
 		})
 	})
-	keepFirstKeys(out)
+	out.Differences = listed.differences()
 	return out, err
-}
-
-// addKey counts a key, and lists it if its rows differ.
-func addKey(out *weirv1.ShadowOutput, g *spool.Group) {
-	out.Keys++
-	differing := maps.Collect(g.Differences)
-	if len(differing) == 0 {
-		return
-	}
-	out.DifferingKeys++
-	d := &weirv1.ShadowDifference{Key: truncate(g.Key)}
-	for _, row := range slices.Sorted(maps.Keys(differing)) {
-		counts := differing[row]
-		d.ProductionRows, d.ShadowRows = appendSample(d.ProductionRows, row, counts[spool.Expected]), appendSample(d.ShadowRows, row, counts[spool.Actual])
-	}
-	if out.Differences = append(out.Differences, d); len(out.Differences) == 2*MaxKeys {
-		keepFirstKeys(out)
-	}
-}
-
-// keepFirstKeys sorts the listed differences by key, and keeps the first MaxKeys.
-func keepFirstKeys(out *weirv1.ShadowOutput) {
-	slices.SortStableFunc(out.Differences, func(a, b *weirv1.ShadowDifference) int { return strings.Compare(a.GetKey(), b.GetKey()) })
-	out.Differences = out.Differences[:min(len(out.Differences), MaxKeys)]
 }
 
 // noise describes the keys in which a column differs from production.
@@ -167,19 +142,6 @@ func (o *output) project(values, columns, key []string) []byte {
 		row = append(append(jsonformat.AppendString(row, []byte(name)), ':'), value...)
 	}
 	return slices.Concat(k[1:], []byte(separator), row, []byte{'}'})
-}
-
-func appendSample(samples []string, row string, count int64) []string {
-	if count == 0 || len(samples) == MaxRowsPerKey {
-		return samples
-	}
-	if row = truncate(row); count < 0 {
-		row, count = "-"+row, -count
-	}
-	if count > 1 {
-		row += fmt.Sprintf(" (%d times)", count)
-	}
-	return append(samples, row)
 }
 
 func truncate(text string) string {

@@ -83,3 +83,24 @@ func TestAComparisonSpillsAndListsTheFirstKeys(t *testing.T) {
 		t.Errorf("%d of %d keys differ, and %d are listed: %v", out.GetDifferingKeys(), out.GetKeys(), len(got), err)
 	}
 }
+
+// Each output is twice as large as the memory limit.
+func TestTheDifferingRowsOfOneKeyNeedNotFitIntoMemory(t *testing.T) {
+	version := func(first int) func(int) (k, v string) {
+		return func(i int) (k, v string) { return "7", fmt.Sprintf(`"%0420d"`, first+2*i) }
+	}
+	rows := func(first int) (want []string) {
+		for i := range MaxRowsPerKey {
+			_, v := version(first)(i)
+			want = append(want, `{"k":7,"v":`+v+`}`)
+		}
+		return want
+	}
+	out, _, err := compareRows(t.Context(), t, 8<<20, 40_000, version(0), version(1))
+	if err != nil || out.GetKeys() != 1 || out.GetDifferingKeys() != 1 {
+		t.Fatalf("%d of %d keys differ: %v", out.GetDifferingKeys(), out.GetKeys(), err)
+	}
+	if d := out.GetDifferences()[0]; !slices.Equal(d.GetProductionRows(), rows(0)) || !slices.Equal(d.GetShadowRows(), rows(1)) {
+		t.Errorf("listed %v", d)
+	}
+}
