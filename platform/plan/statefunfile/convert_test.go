@@ -72,10 +72,10 @@ functions:
           read_timeout: 500ms
         - types: [async.example/*]
           url: https://async/
-          call_timeout: 90000ms
+          call_timeout: 1m30s
           connect_timeout: 20s
-          write_timeout: 90000ms
-          read_timeout: 90000ms
+          write_timeout: 1m30s
+          read_timeout: 1m30s
           tls: {ca_file: /etc/ca.pem, cert_file: /etc/client.crt, key_file: /etc/client.key}
         - types: [plain.example/f]
           url: http+unix:///run/f.sock/{function.name}
@@ -172,7 +172,7 @@ func TestUnsupportedSettingsAreRejectedByName(t *testing.T) {
 		"- a\n":                                 "not a mapping",
 		v2("transport: {call: soon}"):           `invalid duration "soon"`,
 		v2("transport: {timeouts: {call: 0s}}"): "out of range: expected 1 millisecond",
-		v2("transport: {timeouts: {call: 9999999999s}}"):         "out of range: expected 1 millisecond",
+		v2("transport: {timeouts: {call: 9999999999s}}"):         `invalid duration "9999999999s"`,
 		v2("maxNumBatchRequests: many"):                          "invalid message count",
 		v2("transport: {type: io.statefun.transports.v1/asinc}"): `did you mean "io.statefun.transports.v1/async"?`,
 		v2("transport: {trust_cacerts: 'classpath:ca.pem'}"):     "classpath resources are not supported",

@@ -1,13 +1,14 @@
 package statefunfile
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/platform/base/duration"
 	"github.com/weirstream/weir/platform/base/nearest"
 )
 
@@ -94,38 +95,18 @@ func (c *converter) once(n *yaml.Node, what, name string) {
 	c.seen[key] = posOf(n)
 }
 
-// Durations are those of Flink: a number and a unit, with or without a blank
-// between; a number alone has milliseconds.
-const maxDurationDigits = 9
-
+// duration converts one of Flink's durations to the form of a pipeline file.
 func (c *converter) duration(n *yaml.Node) string {
-	whole := c.text(n)
-	text := strings.Join(strings.Fields(strings.ToLower(whole)), "")
-	at := strings.IndexFunc(text+"|", func(r rune) bool { return r < '0' || r > '9' })
-	digits, label := text[:at], text[at:]
-	unit, ok := units[label]
-	switch {
-	case !ok || at == 0:
-		c.problem(n, "use a value such as 10s or 2min", "invalid duration %q", whole)
-		return ""
-	case strings.Trim(digits, "0") == "" || len(digits) > maxDurationDigits:
-		c.problem(n, "use a value such as 10s or 2min", "duration %q is out of range: expected 1 millisecond to %s days", whole, strings.Repeat("9", maxDurationDigits))
-		return ""
-	case unit == "d":
-		days, err := strconv.Atoi(digits)
-		if err != nil {
-			return ""
-		}
-		return fmt.Sprint(days*24) + "h"
+	text := c.text(n)
+	switch d, ok := duration.ParseSQL(text); {
+	case !ok:
+		c.problem(n, "use a value such as 10s or 2min", "invalid duration %q", text)
+	case d < time.Millisecond:
+		c.problem(n, "use a value such as 10s or 2min", "duration %q is out of range: expected 1 millisecond or more", text)
+	default:
+		return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
 	}
-	return digits + unit
-}
-
-var units = map[string]string{
-	"": "ms", "ms": "ms", "milli": "ms", "millis": "ms", "millisecond": "ms", "milliseconds": "ms",
-	"s": "s", "sec": "s", "secs": "s", "second": "s", "seconds": "s",
-	"m": "m", "min": "m", "mins": "m", "minute": "m", "minutes": "m",
-	"h": "h", "hour": "h", "hours": "h", "d": "d", "day": "d", "days": "d",
+	return ""
 }
 
 // resolve follows an alias.
