@@ -24,7 +24,7 @@ var (
 
 // IsSQL reports whether text is a SQL script rather than a pipeline file.
 func IsSQL(text []byte) bool {
-	start := bytes.TrimLeft(text, " \t\r\n") // the patterns are slow on the padding of SplitQueries
+	start := bytes.TrimLeft(text, " \t\r\n") // the patterns are slow on many empty lines
 	return statement.Match(start) || bytes.Contains(text, []byte(sqlMark)) || phrase.Match(start) && bytes.Contains(text, []byte(";"))
 }
 

@@ -1,44 +1,82 @@
 package frontend
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
-// SplitQueries splits a script into one script per statement that returns rows or inserts values, each with the
-// preceding definitions and with unchanged positions. A script with at most one such statement is
-// returned unchanged.
-func (s *Script) SplitQueries() []*Script {
-	text := s.SQL.Text
-	var asked []syntax.Span
+// Part is a script that consists of some statements of another. They are on their original lines, because plans and runtime errors
+// name lines.
+type Part struct {
+	*Script
+	// Whole is the text of the other script.
+	Whole  string
+	pieces []piece // in order
+}
+
+// piece is the start of a range that a Part has copied.
+type piece struct{ inPart, inWhole int }
+
+// AsPart returns the part that contains all of s.
+func (s *Script) AsPart() Part { return Part{Script: s, Whole: s.SQL.Text} }
+
+// Locate converts a position in the part to a position in the whole script.
+func (p Part) Locate(pos pipelinespec.Pos) pipelinespec.Pos {
+	at := sqlfile.Offset(p.SQL.Text, pos)
+	for _, piece := range slices.Backward(p.pieces) {
+		if piece.inPart <= at {
+			return sqlfile.Position(p.Whole, syntax.Span{From: piece.inWhole + at - piece.inPart})
+		}
+	}
+	return pos
+}
+
+// SplitQueries yields one part per statement that returns rows or inserts values, with the preceding definitions. A script
+// with at most one such statement has a single part.
+func (s *Script) SplitQueries() iter.Seq[Part] {
+	var queries []syntax.Span
+	var definitions []int // their offsets
 	for _, statement := range s.SQL.Statements {
-		switch statement.(type) {
-		case *syntax.Show, *syntax.Look, *syntax.Explain:
-			asked = append(asked, statement.At())
-		default:
-			if insertsValues(statement) {
-				asked = append(asked, statement.At())
+		if isQuery(statement) {
+			queries = append(queries, statement.At())
+		} else {
+			definitions = append(definitions, statement.At().From)
+		}
+	}
+	if len(s.SQL.Errors) > 0 || len(queries) < 2 {
+		return slices.Values([]Part{s.AsPart()})
+	}
+	slices.Sort(definitions)
+	return func(yield func(Part) bool) {
+		var prefix strings.Builder
+		var pieces []piece
+		text, from := s.SQL.Text, 0
+		for _, q := range queries {
+			own := append(slices.Clip(pieces), piece{prefix.Len(), from})
+			if !yield(Part{s.edited(prefix.String() + text[from:q.To]), text, own}) {
+				return
 			}
+			if next, _ := slices.BinarySearch(definitions, from); next < len(definitions) && definitions[next] < q.From {
+				prefix.WriteString(text[from:q.From])
+				pieces, from = own, q.From
+			}
+			prefix.WriteString(strings.Repeat("\n", strings.Count(text[from:q.To], "\n")))
+			from = q.To
 		}
 	}
-	if len(s.SQL.Errors) > 0 || len(asked) < 2 {
-		return []*Script{s}
+}
+
+func isQuery(s syntax.Statement) bool {
+	switch s.(type) {
+	case *syntax.Show, *syntax.Look, *syntax.Explain:
+		return true
 	}
-	out := make([]*Script, len(asked))
-	for i := range asked {
-		var b strings.Builder
-		from := 0
-		for _, other := range asked[:i] {
-			b.WriteString(text[from:other.From])
-			b.WriteString(blank(text[other.From:other.To]))
-			from = other.To
-		}
-		b.WriteString(text[from:asked[i].To])
-		out[i] = s.edited(b.String())
-	}
-	return out
+	return insertsValues(s)
 }
 
 // insertsValues reports whether a statement is an INSERT that reads no table, and therefore ends by itself.
@@ -68,14 +106,4 @@ func (s *Script) InsertsValues() bool {
 		}
 	}
 	return len(s.SQL.Errors) == 0 && slices.ContainsFunc(s.SQL.Statements, insertsValues)
-}
-
-// blank replaces every character except newlines with a space.
-func blank(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\n' {
-			return r
-		}
-		return ' '
-	}, s)
 }

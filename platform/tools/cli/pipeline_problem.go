@@ -9,6 +9,8 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // gravity says whether a problem ends the command.
@@ -78,14 +80,12 @@ func under(line string, column int) string {
 	return b.String()
 }
 
-// refusedFile shows a refused pipeline file with its positions, where the
-// server attached them to the error.
-func (a *app) refusedFile(path string, text []byte, err error) error {
+// problemsOf returns the problems with positions that the server has attached to an error.
+func problemsOf(err error) (problems []*weirv1.Problem) {
 	var wire *connect.Error
 	if !errors.As(err, &wire) || wire.Code() != connect.CodeInvalidArgument {
-		return err
+		return nil
 	}
-	var problems []*weirv1.Problem
 	for _, d := range wire.Details() {
 		if v, verr := d.Value(); verr == nil {
 			if p, ok := v.(*weirv1.Problem); ok && p.GetLine() > 0 {
@@ -93,6 +93,25 @@ func (a *app) refusedFile(path string, text []byte, err error) error {
 			}
 		}
 	}
+	return problems
+}
+
+// refusedFile prints the problems of an error with the lines of a file. It returns an error without problems unchanged.
+func (a *app) refusedFile(path string, text []byte, err error) error {
+	return a.refused(path, text, problemsOf(err), err)
+}
+
+// refusedPart is refusedFile for a part of the script of weir sql.
+func (a *app) refusedPart(part frontend.Part, err error) error {
+	problems := problemsOf(err)
+	for _, p := range problems {
+		at := part.Locate(pipelinespec.Pos{Line: int(p.GetLine()), Column: int(p.GetColumn())})
+		p.Line, p.Column = uint32(at.Line), uint32(at.Column)
+	}
+	return a.refused(a.sqlSource(), []byte(part.Whole), problems, err)
+}
+
+func (a *app) refused(path string, text []byte, problems []*weirv1.Problem, err error) error {
 	if len(problems) == 0 {
 		return err
 	}

@@ -70,13 +70,15 @@ To run several statements in one pipeline, use weir pipeline apply FILE.sql.`,
 			if !follow && script.Definitions() != nil {
 				return a.defineTables(cmd.Context(), c, "", text)
 			}
-			for i, question := range script.SplitQueries() {
-				if i > 0 && o == formatTable {
+			separate := false
+			for part := range script.SplitQueries() {
+				if separate {
 					fmt.Fprintln(a.env.Stdout)
 				}
-				if err := a.runSQL(cmd, c, question, follow, o); err != nil {
+				if err := a.runSQL(cmd, c, part, follow, o); err != nil {
 					return err
 				}
+				separate = o == formatTable
 			}
 			return nil
 		}),
@@ -130,14 +132,13 @@ func terminal(r io.Reader) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-func (a *app) runSQL(cmd *cobra.Command, c *clients, script *frontend.Script, follow bool, o outputFormat) error {
-	text := script.SQL.Text
+func (a *app) runSQL(cmd *cobra.Command, c *clients, script frontend.Part, follow bool, o outputFormat) error {
 	if script.InsertsValues() {
-		return a.insertValues(cmd.Context(), c, text)
+		return a.insertValues(cmd.Context(), c, script)
 	}
-	a.warnOfUnpushedFiles(cmd.Context(), c, a.sqlFile, script)
+	a.warnOfUnpushedFiles(cmd.Context(), c, a.sqlFile, script.Script)
 	var read, left atomic.Uint64
-	r := &weirv1.RunQueryRequest{Namespace: a.namespace, Sql: text, Follow: follow, After: a.sqlAfter, Progress: a.env.ErrTerminal && !follow}
+	r := &weirv1.RunQueryRequest{Namespace: a.namespace, Sql: script.SQL.Text, Follow: follow, After: a.sqlAfter, Progress: a.env.ErrTerminal && !follow}
 	working := a.startProgress(func(elapsed time.Duration) string {
 		line := "read " + count(read.Load()) + " records"
 		if n := left.Load(); n > 0 {
@@ -148,7 +149,7 @@ func (a *app) runSQL(cmd *cobra.Command, c *clients, script *frontend.Script, fo
 	defer working.end()
 	s, err := c.queries.Run(cmd.Context(), connect.NewRequest(r))
 	if err != nil {
-		return a.refusedFile(a.sqlSource(), []byte(text), fmt.Errorf("cannot run the query: %w", err))
+		return a.refusedPart(script, fmt.Errorf("cannot run the query: %w", err))
 	}
 	defer s.Close()
 	w := bufio.NewWriterSize(a.env.Stdout, readBuffer)
@@ -169,7 +170,7 @@ func (a *app) runSQL(cmd *cobra.Command, c *clients, script *frontend.Script, fo
 	working.end()
 	if err := s.Err(); err != nil && (!p.follows || cmd.Context().Err() == nil) {
 		p.leave()
-		return a.refusedFile(a.sqlSource(), []byte(text), fmt.Errorf("cannot run the query: %w", err))
+		return a.refusedPart(script, fmt.Errorf("cannot run the query: %w", err))
 	}
 	if err := p.end(); err != nil {
 		return fmt.Errorf("cannot write the result: %w", err)

@@ -33,7 +33,7 @@ func unknownOutcome(err error) error {
 }
 
 // insertValues runs INSERT INTO … VALUES as a temporary pipeline, so that it works exactly-once with every connector.
-func (a *app) insertValues(interruptible context.Context, c *clients, text string) error {
+func (a *app) insertValues(interruptible context.Context, c *clients, script frontend.Part) error {
 	if err := interruptible.Err(); err != nil {
 		return err
 	}
@@ -42,10 +42,10 @@ func (a *app) insertValues(interruptible context.Context, c *clients, text strin
 	defer context.AfterFunc(interruptible, func() { time.AfterFunc(insertGrace, cancel) })()
 
 	name := "insert-" + strings.ToLower(rand.Text()[:10])
-	request := &weirv1.ApplyPipelineRequest{Namespace: a.namespace, File: string(frontend.Renamed([]byte(text), name))}
+	request := &weirv1.ApplyPipelineRequest{Namespace: a.namespace, File: string(frontend.Renamed(script.Text(), name))}
 	_, err := c.pipelines.ApplyPipeline(ctx, connect.NewRequest(request))
 	if err != nil && ctx.Err() == nil {
-		return a.refusedFile(a.sqlSource(), []byte(text), fmt.Errorf("insert rows: %w", err))
+		return a.refusedPart(script, fmt.Errorf("insert rows: %w", err))
 	}
 	defer func() {
 		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), insertCleanupTimeout)

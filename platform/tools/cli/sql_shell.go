@@ -231,7 +231,7 @@ func (s *session) ask(text string, show bool) bool {
 	if show {
 		cmd := *s.cmd
 		cmd.SetContext(ctx)
-		err = s.app.runSQL(&cmd, s.c, full, false, s.format)
+		err = s.app.runSQL(&cmd, s.c, full.AsPart(), false, s.format)
 	} else {
 		s.names, err = s.rows(full.SQL.Text)
 	}
