@@ -39,19 +39,6 @@ var converters = map[string]func(*jobgraph.Operator) (converter, error){
 
 var errEntry = errors.New("the entry does not have the expected layout")
 
-// ErrUpgrading reports a job that has to wait for the upgrade, because earlier processes cannot read its converted state.
-var ErrUpgrading = errors.New("the pipeline converts its state, and therefore continues when all processes have been upgraded")
-
-// Admit returns an error if a job must not run in a cluster with the given catalog format.
-func Admit(g *jobgraph.Graph, format int) error {
-	for _, o := range g.Operators() {
-		if o.ConvertedFrom != "" && format < catalog.Format {
-			return ErrUpgrading
-		}
-	}
-	return Faults(g)
-}
-
 type loader func(state.Entry) error
 
 func (l loader) Load(e state.Entry) error { return l(e) }
