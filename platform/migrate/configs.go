@@ -61,6 +61,7 @@ func upgradeFields(o *jobgraph.Operator) error {
 		if options, ok := object["options"].(map[string]any); ok {
 			kind, _ := object["connector"].(string)
 			upgradeOptions(kind, options)
+			delete(object, "await_updates")
 		}
 		fn, isCall := object["fn"].(string)
 		if isCall || object["op"] != nil {

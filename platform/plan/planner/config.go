@@ -41,7 +41,7 @@ func (p *placer) sourceConfig(n *node) source.Config {
 	c.LatenessMs, c.IdleMs = s.EventTime.Lateness.Milliseconds(), s.EventTime.Idle.Milliseconds()
 	c.MaxDriftMs, c.MaxAheadMs = s.EventTime.MaxDrift.Milliseconds(), p.maxAhead(s).Milliseconds()
 	c.DeadLetters, c.Ranges, c.VersionKey, c.SharedLog = n.letters, s.Ranges, s.VersionKey, p.logs[n]
-	c.AwaitUpdates, c.Precisions, c.Identifying = len(s.VersionKey) > 0, s.Precisions, s.Identifying
+	c.Precisions, c.Identifying = s.Precisions, s.Identifying
 	if n.letters {
 		c.Projections = s.Projections
 	}
@@ -138,7 +138,6 @@ func (p *placer) sinkConfig(n *node) sink.Config {
 	c := sink.Config{Mode: n.chosen.Mode, Guarantee: connector.Guarantee(s.Guarantee.Value), Deferred: n.deferred}
 	if c.Mode != connector.Append { // who only appends has the key among the options, as ever
 		c.Key = n.chosen.Key
-		c.SignedZeros = p.file.Defaults[pipelinespec.SignedZerosDefault] != "" && c.FloatKeys(n.inputs[0].stream().Schema) != nil
 	}
 	if c.Guarantee == "" {
 		c.Guarantee = n.chosen.Guarantee
@@ -159,6 +158,7 @@ func (p *placer) sinkConfig(n *node) sink.Config {
 	c.Connector, options = p.sinkOptions(s)
 	if len(n.inputs) > 0 { // the sinks of stateful functions have none
 		p.setDefaults(n, lineage.Connector{Kind: c.Connector, Options: options, IsSink: true}, n.inputs[0].stream().Schema)
+		c.SignedZeros = p.file.Defaults[pipelinespec.SignedZerosDefault] != "" && c.CanHaveSignedZeros(n.inputs[0].stream().Schema)
 	}
 	if s.Topic.Value != "" {
 		p.plan.Writes = append(p.plan.Writes, s.Topic.Value)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"container/list"
 	"errors"
+	"fmt"
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
@@ -17,9 +18,14 @@ const (
 	maxPendingUpdateBytes = 8 << 20
 )
 
-// pendingUpdates makes the same distinction as updatePairs, from the order of a split's rows alone. It has no timeout, so
-// a slow producer cannot change the result. It removes each update-before row from the stream, and emits it again
-// directly before the row that decides it. Other rows do not wait, and checkpoints store the undecided rows.
+// pendingUpdates distinguishes the two meanings of an update-before row in one split of a versioned table. If an update-after
+// row with the same key follows, the old version stays valid until the time of the new one. Otherwise the key has ceased to
+// exist, and the row becomes a delete. A temporal join cannot decide this itself, because the shuffle separates the rows of
+// an update that changes the key.
+//
+// The order of the split's rows alone decides, so a slow producer cannot change the result. Each update-before row is removed
+// from the stream, and emitted again directly before the row that decides it. Other rows do not wait, and checkpoints store
+// the undecided rows.
 type pendingUpdates struct {
 	columns []int // of the primary key
 	upserts bool
@@ -179,4 +185,26 @@ func (u *pendingUpdates) pull(read func() (*batch.Batch, error)) (*batch.Batch, 
 			return b, err
 		}
 	}
+}
+
+// keyColumns returns the indexes of the named columns.
+func keyColumns(rows *schema.Schema, names []string) (columns []int, err error) {
+	for _, name := range names {
+		if rows.Index(name) < 0 {
+			return nil, fmt.Errorf("primary key column %q not found; the source has the columns %v", name, rows.Names())
+		}
+		columns = append(columns, rows.Index(name))
+	}
+	return columns, nil
+}
+
+// PairUpdates applies Config.VersionKey to an input that is read without this operator. read returns the next batch, or nil
+// at the end of the input, and so does the returned function.
+func PairUpdates(c *Config, rows *schema.Schema, read func() (*batch.Batch, error)) (func() (*batch.Batch, error), error) {
+	columns, err := keyColumns(rows, c.VersionKey)
+	if len(columns) == 0 {
+		return read, err
+	}
+	pending := newPendingUpdates(rows, columns, keyOption(c.Options) != "")
+	return func() (*batch.Batch, error) { return pending.pull(read) }, nil
 }

@@ -70,10 +70,7 @@ func (u *pendingUpdates) restore(s *storedUpdates) error {
 
 // startPairing prepares a split for Config.VersionKey.
 func (o *Operator) startPairing(s *split) {
-	if !o.config.AwaitUpdates {
-		s.updates = newUpdatePairs(o.versionKey, o.upserts)
-	}
-	if o.config.AwaitUpdates || s.Updates != nil {
+	if len(o.versionKey) > 0 || s.Updates != nil {
 		s.pending = newPendingUpdates(o.ctx.Outputs[Rows], o.versionKey, o.upserts)
 	}
 }
@@ -82,7 +79,7 @@ func (o *Operator) startPairing(s *split) {
 func (o *Operator) pairUpdates(i int, f *fetched, now int64) (err error) {
 	switch s := o.splits[i]; {
 	case s.pending == nil:
-	case f.ended || !o.config.AwaitUpdates: // an update has removed the temporal join
+	case f.ended || len(o.versionKey) == 0: // an update has removed the temporal join
 		b, err := s.pending.finish()
 		if s.pending, s.Updates, o.traced = nil, nil, nil; b == nil {
 			return err

@@ -124,7 +124,7 @@ func (c *cursor) fill() error {
 		if c.rows != nil || c.last != nil {
 			return nil
 		}
-		f, _ := s.updates.pull(c.read)
+		f, _ := c.read()
 		switch {
 		case f.ended:
 			c.last = &fetched{ended: true}

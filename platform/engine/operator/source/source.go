@@ -72,10 +72,8 @@ type Config struct {
 	Hold string `json:"hold,omitempty"`
 	// Ranges are the values that the query accepts. The connector can skip other rows.
 	Ranges []valuerange.Range `json:"ranges,omitempty"`
-	// VersionKey is the primary key of a changelog that a temporal join reads; see updatePairs.
+	// VersionKey is the primary key of a changelog that a temporal join reads; see pendingUpdates.
 	VersionKey []string `json:"version_key,omitempty"`
-	// AwaitUpdates selects pendingUpdates instead of updatePairs. It requires VersionKey.
-	AwaitUpdates bool `json:"await_updates,omitempty"`
 	// Projections are the sets of columns that the queries read, except for the set of all columns. An invalid record still
 	// reaches the queries whose set is valid.
 	Projections [][]string `json:"projections,omitempty"`
@@ -214,7 +212,7 @@ func (o *Operator) Poll() (bool, error) {
 			continue
 		}
 		o.next = (i + 1) % len(o.splits)
-		if o.midUpdate = f.midUpdate && s.updates == nil; o.midUpdate { // updatePairs can withhold the next fetch
+		if o.midUpdate = f.midUpdate; o.midUpdate {
 			o.next = i
 		}
 		if err := o.handle(i, f, now); err != nil {
@@ -429,7 +427,6 @@ func (o *Operator) Timers(clockMicros int64) error {
 	if err := o.markIdle(clockMicros); err != nil {
 		return err
 	}
-	o.expireUpdates(clockMicros)
 	o.meterLag(clockMicros) // it grows also while nothing is read
 	o.compare(clockMicros)
 	return o.passWatermark()

@@ -101,8 +101,7 @@ type split struct {
 	earliest int64
 	held     int64 // for how long head was held back, in microseconds
 
-	updates *updatePairs    // nil unless the table is versioned
-	pending *pendingUpdates // replaces updates with Config.AwaitUpdates
+	pending *pendingUpdates // nil unless the table is versioned
 
 	reader connector.Reader
 	filter *filter // can be nil
@@ -342,7 +341,7 @@ func (s *split) dequeue() (f fetched, ok bool) {
 // peek looks at what take will give; nil: nothing is there.
 func (s *split) peek() *fetched {
 	if s.head == nil {
-		if f, ok := s.updates.pull(s.dequeue); ok {
+		if f, ok := s.dequeue(); ok {
 			s.first, s.head = f, &s.first
 		}
 	}
@@ -350,7 +349,7 @@ func (s *split) peek() *fetched {
 }
 
 // waiting tells whether the queue holds something.
-func (s *split) waiting() bool { return s.head != nil || len(s.queue) > 0 || s.updates.holds() }
+func (s *split) waiting() bool { return s.head != nil || len(s.queue) > 0 }
 
 // close waits for the goroutine and drops what it brought.
 func (s *split) close() error {
@@ -369,7 +368,6 @@ func (s *split) close() error {
 			f.Batch.Release()
 		}
 	}
-	s.updates.discard()
 	err := s.reader.Close()
 	s.reader = nil
 	return err
