@@ -228,6 +228,7 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 			out.Groups = snapshot.Groups{First: uint16(groups.First), Last: uint16(groups.Last)}
 			floors, err := n.floors()
 			if err != nil {
+				releaseSnapshot(append(snaps, out))
 				return nil, nil, n.wrap(err)
 			}
 			out.Items = append(append(out.Items, clockItem(task, clockMicros)), floors...)

@@ -43,6 +43,7 @@ func (t *Task) complete(b element.Barrier) error {
 		err = t.chain.broadcast(element.Element{Kind: element.KindBarrier, Barrier: b})
 	}
 	if err != nil {
+		releaseSnapshot(ops)
 		return err
 	}
 	t.done = b.ID
