@@ -44,8 +44,9 @@ func (b *Backend) findEntry(s uint32, id state.ID, key []byte) (entryItem, bool)
 	if r := b.headOf(s, id).sole(); r != 0 {
 		return entryItem{s, r}, bytes.Equal(b.itemKey(r), key)
 	}
+	d := &b.states[id]
 	b.probed = key
-	return b.states[id].entries.Get(entryItem{slot: s, cell: probeCell})
+	return d.entries.GetHint(entryItem{slot: s, cell: probeCell}, &d.hint)
 }
 
 // indexEntry adds an entry whose key is new.
@@ -67,7 +68,8 @@ func (b *Backend) reindexEntry(s uint32, id state.ID, r ref) {
 	if head := b.headOf(s, id); head.sole() != 0 {
 		head.setSole(r)
 	} else {
-		b.states[id].entries.Set(entryItem{s, r})
+		d := &b.states[id]
+		d.entries.SetHint(entryItem{s, r}, &d.hint)
 	}
 }
 

@@ -26,6 +26,8 @@ type timers struct {
 	first [2]*btree.BTreeG[firstTimer]
 	rest  *btree.BTreeG[restTimer]
 	fired []firstTimer // Due's
+	// added is the path of the last timer in each of first. Most new timers are the latest.
+	added [2]btree.PathHint
 }
 
 // origin says in which generation a timer was set, and where it stands there.
@@ -135,7 +137,7 @@ func (b *Backend) SetTimer(s state.Slot, t state.Timer) {
 }
 
 func (b *Backend) addFirst(s uint32, rec *slotRecord, h timerHead, t state.Timer, o origin) {
-	b.timers.of(t.Kind).Set(firstTimer{time: t.Time, hash: rec.hash, slot: s, name: t.Name, origin: o})
+	b.timers.of(t.Kind).SetHint(firstTimer{time: t.Time, hash: rec.hash, slot: s, name: t.Name, origin: o}, &b.timers.added[t.Kind-state.EventTime])
 	h.setFirst(t.Time, t.Name)
 }
 
