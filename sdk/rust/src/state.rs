@@ -89,7 +89,8 @@ pub struct Held<T> {
 
 struct Entry<T> {
     value: Option<T>,
-    last: u32, // the last cause that accessed it
+    last: u32,   // the last cause that accessed it
+    sealed: u32, // the cause after which it was encoded into `Held::sealed`
     is: Is,
 }
 
@@ -186,6 +187,7 @@ impl<T: Kept> Held<T> {
         }
         call::spend(size);
         self.places[now.slot as usize] = (from as u32, self.sealed.len() as u32);
+        self.entries[now.slot as usize].sealed = now.cause;
     }
 
     #[cold]
@@ -211,7 +213,7 @@ impl<T: Kept> Live for Held<T> {
                 Ok(value) => (value, Is::Plain),
                 Err(Misfit) => (None, Is::Damaged),
             };
-            Entry { value, last: UNTOUCHED, is }
+            Entry { value, last: UNTOUCHED, sealed: UNTOUCHED, is }
         }));
         if Self::OWNS {
             self.sealed.clear();
@@ -251,8 +253,12 @@ impl<T: Kept> Live for Held<T> {
             let slot = if frame.is_listed() { frame.cause(cause).slot } else { frame.slot_of[cause] };
             let Some(e) = self.entries.get(slot as usize).filter(|e| e.last == cause as u32) else { continue };
             let from = w.bytes.len();
-            if let Some(v) = &e.value {
-                v.put(&mut w.bytes);
+            match (&e.value, self.places.get(slot as usize)) {
+                (None, _) => {}
+                (Some(_), Some(&(start, end))) if e.sealed == e.last && start <= end => {
+                    w.bytes.put(&self.sealed.as_slice()[start as usize..end as usize]);
+                }
+                (Some(v), _) => v.put(&mut w.bytes),
             }
             let written = &w.bytes.as_slice()[from..];
             let there = e.value.is_some() && (e.is == Is::Optional || !same(written, self.fresh.as_slice()));

@@ -317,14 +317,21 @@ fn put_bytes(bytes: &[u8], to: &mut Buffer) {
 /// Writes a value with a length prefix, although the length is known only afterwards.
 fn put_sized(to: &mut Buffer, write: impl FnOnce(&mut Buffer)) {
     let from = to.len();
+    to.byte(0); // most lengths take one byte, so the value does not move
     write(to);
-    let n = to.len() - from;
-    let mut head = Buffer::default();
-    head.uvarint(n as u64);
-    to.zeros(head.len());
-    let all = &mut to.as_mut_slice()[from..];
-    all.copy_within(..n, head.len());
-    all[..head.len()].copy_from_slice(head.as_slice());
+    let n = to.len() - from - 1;
+    if n < 0x80 {
+        to.as_mut_slice()[from] = n as u8;
+        return;
+    }
+    let end = to.len();
+    to.uvarint(n as u64);
+    let (all, mut head) = (to.as_mut_slice(), [0; 10]);
+    let head = &mut head[..all.len() - end];
+    head.copy_from_slice(&all[end..]);
+    all.copy_within(from + 1..end, from + head.len());
+    all[from..from + head.len()].copy_from_slice(head);
+    to.truncate(from + head.len() + n);
 }
 
 impl Stored for String {
@@ -412,7 +419,11 @@ impl<T: Stored> Stored for Vec<T> {
         if n > r.bytes.len() as u64 {
             return Err(Misfit);
         }
-        (0..n).map(|_| T::take_element(&mut r)).collect()
+        let mut all = Self::with_capacity(n as usize);
+        for _ in 0..n {
+            all.push(T::take_element(&mut r)?);
+        }
+        Ok(all)
     }
 }
 
@@ -497,4 +508,22 @@ pub fn write_field<T: Column>(to: &mut String, id: u32, name: &str) {
     crate::row::write_name(&mut rest, name);
     T::write_type(&mut rest);
     to.push_str(&rest);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_length_of_any_size_precedes_its_value() {
+        for n in [0, 1, 127, 128, 129, 16_383, 16_384, 3_000_000] {
+            let value: Vec<u8> = (0..n).map(|i| (i % 251) as u8).collect();
+            let (mut got, mut want) = (Buffer::default(), Buffer::default());
+            got.byte(7);
+            put_sized(&mut got, |to| to.put(&value));
+            want.byte(7);
+            put_bytes(&value, &mut want);
+            assert_eq!(got.as_slice(), want.as_slice(), "{n}");
+        }
+    }
 }
