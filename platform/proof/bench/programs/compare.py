@@ -1,5 +1,6 @@
-"""Compares ordinary functions in `weir run` with the same logic in a plain program, Rust's also on wazero alone, and Python's with PyFlink.
+"""Compares ordinary functions in `weir run` with the same logic in a plain program.
 
+The plain programs of Rust and Go also run on wazero alone, TypeScript's without Node.js's compilers, and Python's in PyFlink.
 The programs are in testdata. The exit status is 1 if their outputs differ. docs/internals/benchmarks.md describes the method.
 """
 
@@ -25,8 +26,12 @@ LANGUAGES = {
     "python": (100_000, "", "functions.py", [sys.executable, "native.py"]),
     "typescript": (100_000, "", "functions.ts", ["node", "native.ts"]),
 }  # fmt: skip
-# The command that builds the plain program for WASI, and its module. Go's would import the host's regular expressions.
-WASI = {"rust": ("cargo build -q --release --example native --target wasm32-wasip1", "target/wasm32-wasip1/release/examples/native.wasm")}
+# The command that builds the plain program for WASI, and its module.
+WASI = {
+    "rust": ("cargo build -q --release --example native --target wasm32-wasip1", "target/wasm32-wasip1/release/examples/native.wasm"),
+    "go": ("GOOS=wasip1 GOARCH=wasm go build -o native.wasm ./native", "native.wasm"),
+}
+INTERPRETED = ["node", "--no-turbofan", "--no-maglev", "--no-sparkplug", "--regexp-interpret-all", "native.ts"]
 PIPELINE = """pipeline: {0}
 module: {1}
 sources: {{in: {{topic: {0}, format: json, {2}}}}}
@@ -72,6 +77,8 @@ def compare(args: argparse.Namespace, language: str, project: Path, program: str
     }
     if language in WASI:
         commands["wazero"] = lambda source, target: ["./wazero.bin", WASI[language][1], program, source, target]
+    if language == "typescript":
+        commands["interpreted"] = lambda source, target: [*INTERPRETED, program, source, target]
     if language == "python" and args.pyflink:
         commands["pyflink"] = lambda source, target: [args.pyflink, HERE / "flinkpeer.py", program, source, target]
     with contextlib.chdir(project):

@@ -40,4 +40,4 @@ def compare(title: str, commands: Mapping[str, Command], small: Path, large: Pat
             short, long = (cpu_seconds(command(source, output_of(name))) for source in (small, large))
             costs[name].append((long - short) / rows * 1e6)
     for name, values in costs.items():
-        print(f"{title:21} {name:10} {statistics.median(values):7.2f} µs per record, {min(values):.2f} to {max(values):.2f}", flush=True)
+        print(f"{title:21} {name:11} {statistics.median(values):7.2f} µs per record, {min(values):.2f} to {max(values):.2f}", flush=True)

@@ -44,14 +44,20 @@ func run(ctx context.Context, args []string) error {
 	return err
 }
 
-// defineSDKImports satisfies the imports of a program that uses the SDK's types. Calling one ends the program.
+// defineSDKImports satisfies the imports of a program that uses the SDK's types. Calling one ends the program,
+// except that a search for a regular expression is declined, so that the program runs it itself.
 func defineSDKImports(ctx context.Context, runtime wazero.Runtime, compiled wazero.CompiledModule) error {
 	const sdk = "weir"
 	host := runtime.NewHostModuleBuilder(sdk)
 	for _, f := range compiled.ImportedFunctions() {
 		if module, name, _ := f.Import(); module == sdk {
-			fail := api.GoFunc(func(context.Context, []uint64) { log.Fatalf("the program has called the import %s", name) })
-			host.NewFunctionBuilder().WithGoFunction(fail, f.ParamTypes(), f.ResultTypes()).Export(name)
+			decline := api.GoFunc(func(_ context.Context, stack []uint64) {
+				if name != "regexp_find" {
+					log.Fatalf("the program has called the import %s", name)
+				}
+				stack[0] = api.EncodeI32(-1)
+			})
+			host.NewFunctionBuilder().WithGoFunction(decline, f.ParamTypes(), f.ResultTypes()).Export(name)
 		}
 	}
 	_, err := host.Instantiate(ctx)
