@@ -61,6 +61,7 @@ tasks:
     deps: [python, typescript]
     cmds:
       - go test ./platform/proof/compat -count 1 -timeout 60m {{.CLI_ARGS}} -args -all-releases -routes
+      - go test ./platform/proof/e2e -count 1 -run UpgradeAfterAPowerCut -args -power-cut-release "$PWD/bin/released-$(tail -n 1 .ci/released | cut -c 1-7)/weir"
       - for commit in $(tail -n +2 .ci/released); do sh .ci/released-sdks.sh "$commit"; done
       - go test ./sdk/conformance -count 1 -timeout 60m -run Released -args -all-releases
 
@@ -325,13 +326,14 @@ tasks:
       - sh .ci/fuzz.sh {{.TIME}}
 
   test:race:long:
-    desc: Test the task runtime, sinks, state on disk, views, the controller and topics with the race detector (requires a C compiler)
+    desc: Test the server, the PostgreSQL port, the task runtime, sinks, state on disk, views, the controller and topics with the race detector (requires a C compiler)
     cmds:
       # The tests of control/wakeup are omitted, because they provoke races inside nats.go.
       - >-
         CGO_ENABLED=1 go test -tags light -vet=off -race -timeout 30m ./platform/engine/runtime ./platform/engine/worker
         ./platform/engine/operator/sink ./platform/control/agent ./platform/control/controller ./platform/topics/jetstream
         ./platform/topics/embednats/... ./platform/store/state/disk ./platform/service/views/...
+      - CGO_ENABLED=1 go test -vet=off -race -timeout 90m ./platform/server ./platform/protocol/pgwire
 
   test:console:connections:
     desc: Test the console's connection form against Kafka and MySQL (requires Chromium, Java and Maven)
