@@ -101,6 +101,7 @@ type WorkerPart struct {
 }
 
 // Abort tells workers that a checkpoint will never be committed: its files and prepared output may go.
+// The attempt ends with it.
 type Abort struct {
 	UID     string
 	Attempt uint64

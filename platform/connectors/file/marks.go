@@ -15,7 +15,7 @@ import (
 )
 
 // A writer's mark is its last published checkpoint. The data files cannot serve as marks, because their consumers move and
-// delete them, and a marker file among them can confuse those consumers. See ADR 121.
+// delete them, and a marker file among them can confuse those consumers. See ADR 112.
 //
 // A missing mark proves nothing: the destination may not accept marks, or may have been emptied and recreated.
 
