@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -24,11 +25,14 @@ func formerDefaults() map[string]string {
 	return defaults
 }
 
+// textKeySinks are the connectors that wrote the sign of a zero in a key before 0.5.
+var textKeySinks = []string{"topic", "kafka", "nats-kv", "redis", "elasticsearch"}
+
 // markSignedZeros marks the sinks whose destinations can have entries under the key -0.
 func markSignedZeros(g *jobgraph.Graph, plan *physical.Plan) (err error) {
 	for _, n := range plan.Nodes {
-		if c, ok := n.Config.(sink.Config); ok && c.CanHaveSignedZeros(n.Input(0).Schema) {
-			c.SignedZeros, g.Defaults[pipelinespec.SignedZerosDefault] = true, "true"
+		if c, ok := n.Config.(sink.Config); ok && slices.Contains(textKeySinks, c.Connector) && c.FloatKeys(n.Input(0).Schema) != nil {
+			c.SignedZeros, g.Defaults[pipelinespec.SignedZerosDefault] = true, strings.Join(textKeySinks, ",")
 			if n.Stored.Config, err = json.Marshal(c); err != nil {
 				return fmt.Errorf("operator %s: %w", n.Stored.ID, err)
 			}

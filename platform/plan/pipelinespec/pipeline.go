@@ -77,7 +77,7 @@ const StrictOption = "pipeline.strict"
 const InexactOption = "pipeline.allow-inexact"
 
 // SignedZerosDefault is the entry of Pipeline.Defaults that a pipeline has while its sinks' destinations can have separate
-// entries for the keys 0 and -0. Users cannot set it.
+// entries for the keys 0 and -0. Its value lists the affected connectors. Users cannot set it.
 const SignedZerosDefault = "signed-zero-keys"
 
 // The entries of Pipeline.Defaults that concern how tables are read. A pipeline has one, with the value false, only while its

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	connectors "github.com/weirstream/weir/platform/connectors/all"
@@ -158,7 +159,8 @@ func (p *placer) sinkConfig(n *node) sink.Config {
 	c.Connector, options = p.sinkOptions(s)
 	if len(n.inputs) > 0 { // the sinks of stateful functions have none
 		p.setDefaults(n, lineage.Connector{Kind: c.Connector, Options: options, IsSink: true}, n.inputs[0].stream().Schema)
-		c.SignedZeros = p.file.Defaults[pipelinespec.SignedZerosDefault] != "" && c.CanHaveSignedZeros(n.inputs[0].stream().Schema)
+		affected := strings.Split(p.file.Defaults[pipelinespec.SignedZerosDefault], ",")
+		c.SignedZeros = slices.Contains(affected, c.Connector) && c.FloatKeys(n.inputs[0].stream().Schema) != nil
 	}
 	if s.Topic.Value != "" {
 		p.plan.Writes = append(p.plan.Writes, s.Topic.Value)

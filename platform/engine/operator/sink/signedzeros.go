@@ -10,16 +10,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// textKeySinks are the connectors that wrote the sign of a zero in a key before 0.5.
-var textKeySinks = []string{"topic", "kafka", "nats-kv", "redis", "elasticsearch"}
-
-// CanHaveSignedZeros reports whether an earlier release can have stored separate entries for the keys 0 and -0.
-func (c *Config) CanHaveSignedZeros(rows *schema.Schema) bool {
-	return slices.Contains(textKeySinks, c.Connector) && c.floatKeys(rows) != nil
-}
-
-// floatKeys returns the positions of the floating-point columns of the sink's key.
-func (c *Config) floatKeys(rows *schema.Schema) (columns []int) {
+// FloatKeys returns the positions of the floating-point columns of the sink's key.
+func (c *Config) FloatKeys(rows *schema.Schema) (columns []int) {
 	for at, f := range rows.Fields {
 		if (f.Type.Kind == schema.Float32 || f.Type.Kind == schema.Float64) && slices.Contains(c.Key, f.Name) {
 			columns = append(columns, at)
@@ -34,7 +26,7 @@ func (o *Operator) checkZeros(b *batch.Batch) error {
 	if !o.config.SignedZeros {
 		return nil
 	}
-	for _, at := range o.config.floatKeys(b.Schema) {
+	for _, at := range o.config.FloatKeys(b.Schema) {
 		for i := range b.Len() {
 			if c, row := &b.Columns[at], b.Row(i); !c.Null(row) && c.FloatAt(row) == 0 && math.Signbit(c.FloatAt(row)) {
 				return fmt.Errorf("%w: key column %s is -0, for which releases before 0.5 wrote a different key than for 0; remove the "+
