@@ -28,6 +28,9 @@ type events struct {
 }
 
 func (a *asker) events(ctx context.Context, place string) (messaging.Inbox, error) {
+	if err := a.awaitServer(ctx); err != nil {
+		return nil, err
+	}
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, end)()
 	answer, err := a.ask(life, a.url, "Accept", "text/event-stream", "Last-Event-ID", place)

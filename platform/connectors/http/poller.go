@@ -78,6 +78,9 @@ func (p *poller) Receive(ctx context.Context) (messaging.Message, error) {
 func (p *poller) Place() string { return p.place }
 
 func (p *poller) poll(ctx context.Context) error {
+	if err := p.awaitServer(ctx); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
 	follows := strings.Contains(p.url, placeholder)

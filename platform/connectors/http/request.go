@@ -82,6 +82,7 @@ func (s *sink) request(ctx context.Context, body []byte, key string) (refused, e
 		}
 		wait := max(retry.Next(), after)
 		if time.Since(begin)+wait > s.retryFor {
+			backoff.Sleep(ctx, min(after, s.retryFor-time.Since(begin))) // the restarted job sends the request immediately
 			return nil, fmt.Errorf("http sink: failed after retrying for %s: %w", time.Since(begin).Round(time.Millisecond), err)
 		}
 		told = true

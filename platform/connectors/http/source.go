@@ -7,9 +7,12 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/httpclient"
 	"github.com/weirstream/weir/platform/connectors/shared/messaging"
 	"github.com/weirstream/weir/platform/record/connector"
 )
@@ -50,6 +53,19 @@ type asker struct {
 	every   time.Duration
 	after   string
 	items   []string
+
+	notBefore atomic.Int64 // the end of the delay that the server has requested, in Unix nanoseconds
+}
+
+// maxRetryAfter limits the delay that a server can request of a source.
+const maxRetryAfter = 10 * time.Minute
+
+// awaitServer waits for the delay of the last Retry-After header.
+func (a *asker) awaitServer(ctx context.Context) error {
+	if wait := time.Until(time.Unix(0, a.notBefore.Load())); wait > 0 && !backoff.Sleep(ctx, wait) {
+		return ctx.Err()
+	}
+	return nil
 }
 
 func openReading(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
@@ -121,6 +137,7 @@ func (a *asker) ask(ctx context.Context, at string, more ...string) (*http.Respo
 	defer answer.Body.Close()
 	said := fmt.Errorf("the server responded with %d %s", answer.StatusCode, a.client.reason(answer.Body))
 	if meaning(answer.StatusCode) == later {
+		a.notBefore.Store(time.Now().Add(min(httpclient.RetryAfter(answer.Header.Get("Retry-After")), maxRetryAfter)).UnixNano())
 		return nil, said
 	}
 	return nil, connector.Permanentf(said, "%v", said)
