@@ -81,9 +81,14 @@ func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*we
 	return &weirv1.CreateTopicResponse{Topic: message(t), Warnings: warnings}, nil
 }
 
+// minAgeMs is the shortest retention that JetStream accepts.
+const minAgeMs = 100
+
 // checkLimits refuses what is no duration or size.
 func checkLimits(what, name string, ageMs, bytes uint64) error {
 	switch {
+	case ageMs > 0 && ageMs < minAgeMs:
+		return problem.Refuse(catalog.ErrInvalid, "%s topic %s: invalid maximum age of %d ms; use at least %d, or 0 for no limit", what, name, ageMs, minAgeMs)
 	case ageMs > math.MaxInt64/uint64(time.Millisecond):
 		return problem.Refuse(catalog.ErrInvalid, "%s topic %s: invalid maximum age of %d ms; use at most %d, or 0 for no limit", what, name, ageMs, math.MaxInt64/int64(time.Millisecond))
 	case bytes > math.MaxInt64:

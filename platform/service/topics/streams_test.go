@@ -171,3 +171,16 @@ func TestAnExternalNATSRequiresTheMappingFirst(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestARetentionThatJetStreamWouldRejectIsNotStored(t *testing.T) {
+	s, _ := embeddedService(t)
+	if _, err := s.Create(t.Context(), &weirv1.CreateTopicRequest{Name: "t", Partitions: 1, MaxAgeMs: 5000}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Update(t.Context(), &weirv1.UpdateTopicRequest{Name: "t", MaxAgeMs: new(uint64(99))}); err == nil || !strings.Contains(err.Error(), "use at least 100") {
+		t.Errorf("an age of 99 ms: %v", err)
+	}
+	if got, err := s.Get(t.Context(), &weirv1.GetTopicRequest{Name: "t"}); err != nil || got.GetTopic().GetMaxAgeMs() != 5000 {
+		t.Errorf("the topic is %v: %v", got, err)
+	}
+}
