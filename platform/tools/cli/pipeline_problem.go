@@ -64,20 +64,14 @@ func (a *app) printProblems(path string, text []byte, problems []*weirv1.Problem
 	}
 }
 
-// under is the blanks, or tabs, up to a column of a line.
+// under returns the spaces and tabs that are as wide as the characters before a column of a line.
 func under(line string, column int) string {
-	var b strings.Builder
-	for i, r := range line {
-		if i >= column-1 {
-			break
-		}
-		if r == '\t' {
-			b.WriteByte('\t')
-		} else {
-			b.WriteByte(' ')
-		}
+	characters := []rune(line)
+	cells := strings.Split(string(characters[:max(0, min(column-1, len(characters)))]), "\t")
+	for i, cell := range cells {
+		cells[i] = strings.Repeat(" ", width(cell))
 	}
-	return b.String()
+	return strings.Join(cells, "\t")
 }
 
 // problemsOf returns the problems with positions that the server has attached to an error.

@@ -124,7 +124,7 @@ func (a *app) printVerifiedResult(r *weirv1.VerifiedResult) {
 	if fmt.Fprintln(w); r.GetReason() != "" {
 		fmt.Fprintln(w, "  reason:", r.GetReason())
 	}
-	rows := func(all []string) string { return orDefault(strings.Join(all, "\n              "), "no such row") }
+	rows := func(all []string) string { return orDefault(strings.Join(all, "\n              "), "no matching row") }
 	shown := r.GetDifferences()[:min(len(r.GetDifferences()), shownVerifiedKeys)]
 	for _, d := range shown {
 		key := d.GetKey()

@@ -116,7 +116,7 @@ func (a *app) sqlText(statement, file string) (string, error) {
 	if len(b) > syntax.MaxTextBytes {
 		return "", fmt.Errorf("the query is larger than %d KiB", syntax.MaxTextBytes>>10)
 	}
-	return string(b), nil
+	return strings.TrimPrefix(string(b), "\uFEFF"), nil
 }
 
 // sqlSource returns the name under which positions in the script are reported.
