@@ -51,6 +51,7 @@ type powerCutRun struct {
 	t      *testing.T
 	random *rand.Rand
 
+	early      bool // the server acknowledges records before they are durable
 	pipelines  []string
 	nextID     int64
 	required   map[int64]bool // records that must have survived, because their output was seen or they were synced
@@ -74,6 +75,7 @@ func newPowerCutRun(t *testing.T, flags ...string) (*powerCutRun, powercut.Disk)
 	}
 	disk := mountPowerCutDisk(t, setup, seed)
 	r := &powerCutRun{world: &world{setup: setup, client: NewClient(setup.URL())}, t: t, random: rand.New(rand.NewPCG(seed, 1)), required: map[int64]bool{}}
+	r.early = *powerCutEarly
 	t.Cleanup(func() {
 		if r.process != nil {
 			r.process.Kill()
@@ -208,7 +210,7 @@ func (r *powerCutRun) publishPadded(ctx context.Context, records, padBytes int) 
 		r.nextID++
 	}
 	_, err := r.client.Topics.Publish(ctx, connect.NewRequest(request))
-	for id := first; id < r.nextID && err == nil && !*powerCutEarly; id++ {
+	for id := first; id < r.nextID && err == nil && !r.early; id++ {
 		r.required[id] = true
 	}
 	return err

@@ -15,14 +15,14 @@ func TestAnUpgradeAfterAPowerCut(t *testing.T) {
 	}
 	for round := range *powerCuts {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
-			r, disk := newPowerCutRun(t, "--durability", "strict")
-			r.setup.Binary = *powerCutRelease
+			r, disk := newPowerCutRun(t)
+			r.setup.Binary, r.early = *powerCutRelease, true // the default of 0.4
 			r.start()
 			r.deploy()
 			r.verify()
 			r.feedUntilCut()
 			r.must(disk.Cut(r.process.Kill))
-			r.setup.Binary = built.binary
+			r.setup.Binary, r.early = built.binary, false
 			r.start()
 			if round%2 == 1 { // cut the power again during the migration
 				r.feedUntilCut()
