@@ -333,7 +333,8 @@ tasks:
         CGO_ENABLED=1 go test -tags light -vet=off -race -timeout 30m ./platform/engine/runtime ./platform/engine/worker
         ./platform/engine/operator/sink ./platform/control/agent ./platform/control/controller ./platform/topics/jetstream
         ./platform/topics/embednats/... ./platform/store/state/disk ./platform/service/views/...
-      - CGO_ENABLED=1 go test -vet=off -race -timeout 90m ./platform/server ./platform/protocol/pgwire
+      # The skipped test requires a throughput that the race detector prevents.
+      - CGO_ENABLED=1 go test -vet=off -race -timeout 90m -skip TestAPipelineScalesUpWhileItLagsAndDownAfterward ./platform/server ./platform/protocol/pgwire
 
   test:console:connections:
     desc: Test the console's connection form against Kafka and MySQL (requires Chromium, Java and Maven)

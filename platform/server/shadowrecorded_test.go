@@ -108,14 +108,11 @@ func (r *shadowRig) shadowWideRows(filter, key string, thousands int) *weirv1.Sh
 	})
 }
 
-// The differing rows of a single key cannot spill.
-func TestShadowRunUsesTheMemoryOfTheWorker(t *testing.T) {
+// All rows have the same key, and they are twice as large as the worker's memory limit.
+func TestAShadowRunSpillsTheRowsOfOneKey(t *testing.T) {
 	t.Parallel()
 	r := startShadowCluster(t, Options{QueryBytes: 1 << 20}, "events")
-	run := r.shadowWideRows("i = 1", "k", 2)
-	if r.expect(run, weirv1.ShadowRun_STATE_FAILED); !strings.Contains(run.GetSummary(), "raise the limit") {
-		t.Error(run.GetSummary())
-	}
+	r.expect(r.shadowWideRows("i = 1", "k", 2), weirv1.ShadowRun_STATE_DIFFERENT, "0")
 }
 
 // The output of each of the three replays is twice as large as the worker's memory limit.

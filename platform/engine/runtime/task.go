@@ -163,6 +163,9 @@ func (t *Task) Busy() time.Duration { return t.busy.Total() }
 func (t *Task) Waited() time.Duration {
 	sum := time.Duration(0)
 	for _, e := range t.spec.Edges {
+		if e.Edge.Feedback { // it never blocks the task, which replaces its targets while it opens
+			continue
+		}
 		for _, target := range e.Targets {
 			if w, ok := target.(interface{ Waited() time.Duration }); ok {
 				sum += w.Waited()
