@@ -50,6 +50,9 @@ var languages = []language{
 		return script(t, "python.wasm", modulefile.InterpreterVariable, "all.py")
 	}},
 	{"TypeScript", ".ts", nil, func(t *testing.T, _ string) string {
+		if released := inRepository(t, "bin/cases/all.wasm"); exists(released) { // see .ci/released-sdks.sh
+			return released
+		}
 		return script(t, "javascript.wasm", modulefile.JavaScriptVariable, "all.ts")
 	}},
 	{"Java", ".java", []string{"javac", "mvn"}, java},
