@@ -147,6 +147,9 @@ func (c *DeleteNamespace) apply(tx *txn) error {
 	if id, ok := tx.tokenOf(c.Name, c.At); ok {
 		return refuse(ErrInUse, "cannot delete namespace %s: token %s is scoped to this namespace; revoke the token first", c.Name, id)
 	}
+	for set := range tx.ChangeSets(c.Name) {
+		tx.changeSets, tx.activeChangeSets = tx.changeSets.without(set.key()), tx.activeChangeSets.without(set.key())
+	}
 	tx.namespaces = tx.namespaces.without(c.Name)
 	tx.deleted(KindNamespace, c.Name)
 	return nil

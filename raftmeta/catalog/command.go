@@ -66,6 +66,10 @@ var commands = []struct {
 	{"store.claim", PreviousFormat, func() Command { return new(ClaimStore) }},
 	{"store.forget", PreviousFormat, func() Command { return new(ForgetDeleted) }},
 	{"cluster.level", PreviousFormat, func() Command { return new(RaiseLevel) }},
+	{"changeset.begin", Format, func() Command { return new(BeginChangeSet) }},
+	{"changeset.switch", Format, func() Command { return new(SwitchChangeSet) }},
+	{"changeset.end", Format, func() Command { return new(EndChangeSet) }},
+	{"project.claim", Format, func() Command { return new(ClaimObjects) }},
 }
 
 // Name returns the name of a command as it stands in the log.

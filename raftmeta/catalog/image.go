@@ -38,6 +38,9 @@ type image struct {
 
 	Revisions []*PastRevision `json:"revisions,omitempty"`
 	Deleted   []string        `json:"deleted,omitempty"  `
+
+	ChangeSets []*ChangeSet `json:"change_sets,omitempty" format:"48"`
+	Owners     []*Owner     `json:"owners,omitempty"      format:"48"`
 }
 
 // EncodeImage encodes the whole state. Equal states have equal images.
@@ -48,6 +51,7 @@ func EncodeImage(s *State) ([]byte, error) {
 		Pipelines: slices.Collect(s.Pipelines("")), Savepoints: slices.Collect(s.Savepoints()),
 		Workers: slices.Collect(s.Workers()), Nodes: slices.Collect(s.Nodes()), Tokens: slices.Collect(s.Tokens()), Secrets: slices.Collect(s.Secrets("")),
 		Tables: slices.Collect(s.Tables("")), Revisions: slices.Collect(s.PastRevisions("")), Deleted: slices.Collect(s.Deleted()),
+		ChangeSets: slices.Collect(s.ChangeSets("")), Owners: slices.Collect(s.Owners("")),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cannot encode the catalog snapshot: %w", err)
@@ -105,8 +109,13 @@ func (im *image) state() (*State, error) {
 	load(&s.secrets, im.Secrets, func(c *Secret) string { return Key(c.Namespace, c.Name) }, &err)
 	load(&s.tables, im.Tables, func(t *Table) string { return definitionKey(t.Namespace, t.Kind, t.Name) }, &err)
 	load(&s.revisions, im.Revisions, (*PastRevision).key, &err)
+	load(&s.changeSets, im.ChangeSets, (*ChangeSet).key, &err)
+	load(&s.owners, im.Owners, (*Owner).key, &err)
 	if err != nil {
 		return nil, err
+	}
+	for _, c := range im.ChangeSets {
+		s.indexChangeSet(c)
 	}
 	for _, m := range im.Modules {
 		if len(m.Versions) == 0 {

@@ -62,6 +62,8 @@ type Pipeline struct {
 	Succeeds *Succession `json:"succeeds,omitempty"`
 	// Succeeded: another has its name now, and it goes once it has stopped.
 	Succeeded bool `json:"succeeded,omitempty"`
+	// Dropped is set together with Succeeded if no pipeline has replaced it.
+	Dropped bool `json:"dropped,omitempty" format:"48"`
 	// Divergences counts the events after which the destinations of sinks may not match the state, such as a restore of
 	// an earlier checkpoint. It is stored here, and not in checkpoints, so that such a restore cannot reset it.
 	Divergences uint64 `json:"div,omitempty"`
@@ -411,19 +413,24 @@ func (c *DeletePipeline) apply(tx *txn) error {
 	if err := tx.goOn(what, p); err != nil {
 		return err
 	}
-	if n, ok := tx.namespaces.get(p.Namespace); ok && len(c.Inserts) > 0 {
-		next := *n
-		all := append(slices.DeleteFunc(slices.Clone(n.DroppedInserts), func(d string) bool { return slices.Contains(c.Inserts, d) }), c.Inserts...)
-		next.DroppedInserts = all[max(0, len(all)-MaxDroppedInserts):]
-		tx.namespaces = tx.namespaces.with(n.Name, &next)
-		tx.changed(KindNamespace, n.Name)
-	}
+	tx.rememberInserts(p.Namespace, c.Inserts)
 	tx.drop(p)
 	tx.forget(p.UID)
 	tx.result.UID = p.UID
 	tx.result.Dropped = p.Job.kept()
 	tx.deleted(KindPipeline, p.UID)
 	return nil
+}
+
+// rememberInserts adds digests to Namespace.DroppedInserts.
+func (tx *txn) rememberInserts(namespace string, inserts []string) {
+	if n, ok := tx.namespaces.get(namespace); ok && len(inserts) > 0 {
+		next := *n
+		all := append(slices.DeleteFunc(slices.Clone(n.DroppedInserts), func(d string) bool { return slices.Contains(inserts, d) }), inserts...)
+		next.DroppedInserts = all[max(0, len(all)-MaxDroppedInserts):]
+		tx.namespaces = tx.namespaces.with(n.Name, &next)
+		tx.changed(KindNamespace, n.Name)
+	}
 }
 
 // need finds a pipeline, and says what was wanted with its name in it.

@@ -118,6 +118,10 @@ func show(t *testing.T, s *State, kind string) string {
 		for v := range s.Topics("") {
 			list = append(list, v)
 		}
+	case "owners":
+		for v := range s.Owners("") {
+			list = append(list, v)
+		}
 	case "modules":
 		for v := range s.Modules("") {
 			list = append(list, v)

@@ -57,6 +57,10 @@ type State struct {
 	secrets    tree[*Secret] // by namespace/name
 	tables     tree[*Table]  // by namespace/name
 
+	changeSets       tree[*ChangeSet] // by namespace and ID
+	activeChangeSets tree[*ChangeSet]
+	owners           tree[*Owner] // by namespace/object
+
 	deletedUIDs tree[string] // see Deleted
 }
 
@@ -91,6 +95,8 @@ const (
 	KindToken     Kind = "token"
 	KindSecret    Kind = "secret"
 	KindTable     Kind = "table"
+	// KindChangeSet is a change to the change sets or the owners of the namespace in its key.
+	KindChangeSet Kind = "change_set"
 )
 
 // Change names an entry that a command touched. Key is the namespace and name of
@@ -157,6 +163,7 @@ func (s *State) Apply(c Command) (*State, Result, error) {
 		return s, tx.result, nil
 	}
 	tx.recordDeletions(s)
+	tx.releaseDeleted(s)
 	tx.result.Revision = draft.Revision
 	return &draft, tx.result, nil
 }

@@ -4,6 +4,7 @@ import "iter"
 
 // Succession identifies the pipeline that a successor is being built to replace.
 type Succession struct {
+	// UID is empty for a new pipeline that a change set builds before its switch.
 	UID string `json:"uid"`
 	// Spec is the original pipeline's file when the backfill started. If that file changes, the original keeps its
 	// name.
@@ -14,6 +15,8 @@ type Succession struct {
 	SleepMs int64  `json:"sleep_ms,omitempty"`
 	// Halted is when the original was paused for the cutover, or 0 if it need not pause.
 	Halted int64 `json:"halted,omitempty"`
+	// ChangeSet is the ID of the change set with whose switch it takes over, or 0.
+	ChangeSet uint64 `json:"change_set,omitempty" format:"48"`
 }
 
 // Hidden reports whether a pipeline is a successor that is still being built, or has been replaced by one.
@@ -54,6 +57,9 @@ func (s *State) Successor(p *Pipeline) (*Pipeline, bool) {
 
 // succeeds rejects a successor for a pipeline that does not exist or already has one.
 func (tx *txn) succeeds(what, namespace string, s *Succession) error {
+	if s.UID == "" && s.ChangeSet != 0 {
+		return nil
+	}
 	old, ok := tx.Pipeline(s.UID)
 	if !ok || old.Namespace != namespace || old.Hidden() {
 		return refuse(ErrNotFound, "%s: the pipeline to replace does not exist", what)
@@ -93,6 +99,9 @@ func (c *TakeOver) apply(tx *txn) error {
 	}
 	if p.Succeeds == nil {
 		return refuse(ErrConflict, "%s: the pipeline is not a replacement for another pipeline", what)
+	}
+	if p.Succeeds.UID == "" {
+		return tx.reveal(what, p, c.At)
 	}
 	old, ok := tx.Pipeline(p.Succeeds.UID)
 	switch {
@@ -136,6 +145,17 @@ func (c *TakeOver) apply(tx *txn) error {
 	}
 	tx.result.UID, tx.result.Number = next.UID, next.Current.Number
 	return nil
+}
+
+// reveal gives a successor without a predecessor its final graph.
+func (tx *txn) reveal(what string, p *Pipeline, at int64) error {
+	next := p.clone()
+	next.Succeeds, next.Desired = nil, DesiredRunning
+	next.Current.Number, next.Current.Applied = p.Current.Number+1, at
+	next.Current.Graph, next.Current.SleepMs = p.Succeeds.Graph, p.Succeeds.SleepMs
+	next.Job.again(at)
+	tx.succeedTo(next, next)
+	return tx.putPipeline(what, next)
 }
 
 // begin sets the rebuilt beginning of a topic.

@@ -8,11 +8,13 @@ import (
 // Limits on persistent tables and views.
 const (
 	MaxTables     = 1000     // per namespace, including views
-	MaxTableBytes = 16 << 10 // the maximum size of a definition
+	MaxTableBytes = 64 << 10 // the maximum size of a definition, including the columns that a view records
+	// formerTableBytes applies before firstTableFormat.
+	formerTableBytes = 16 << 10
 )
 
-// Table is a persistent SQL table or view. Only its defining statement is stored, and readers interpret it. Running
-// pipelines do not depend on it, because they keep a copy of the statements that they were planned with.
+// Table is a persistent SQL table or view. Only its defining statement is stored, and readers interpret it. The script of
+// a pipeline contains a copy, so a change set changes both together.
 type Table struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
@@ -81,8 +83,12 @@ func (tx *txn) defineTable(at int64, namespace string, c *TableChange) error {
 	if ok != (c.Was != 0) || ok && old.Changed != c.Was {
 		return refuse(ErrStale, "%s: the table was changed concurrently; retry", what)
 	}
-	if len(c.Statement) > MaxTableBytes {
-		return refuse(ErrTooLarge, "%s: the table definition is %d bytes long, but the limit is %d; declare only the columns that are used", what, len(c.Statement), MaxTableBytes)
+	limit := MaxTableBytes
+	if tx.Settings.Level < firstTableFormat {
+		limit = formerTableBytes
+	}
+	if len(c.Statement) > limit {
+		return refuse(ErrTooLarge, "%s: the table definition is %d bytes long, but the limit is %d; declare only the columns that are used", what, len(c.Statement), limit)
 	}
 	switch {
 	case c.Statement == "" && !ok, ok && old.Statement == c.Statement && old.View == c.View:
