@@ -48,13 +48,13 @@ var layers = []string{
 
 	"platform/engine/operator", "platform/engine/runtime", "platform/engine/worker",
 
-	"platform/plan/pipelinespec", "platform/plan/physical", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/sql/rules", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/plantest", "platform/plan/pipelinefile", "platform/plan/statefunfile", "platform/plan/frontend",
+	"platform/plan/pipelinespec", "platform/plan/physical", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/sql/rules", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/plantest", "platform/plan/pipelinefile", "platform/plan/statefunfile", "platform/plan/frontend", "platform/plan/project",
 
 	"platform/migrate",
 
 	"platform/control/storeowner", "platform/control/cluster", "platform/control/controller", "platform/control/wakeup", "platform/control/agent",
 
-	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/spool", "platform/service/workerjob", "platform/service/tables", "platform/service/definitions", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/workflows", "platform/service/gateway",
+	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/topicprogress", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/spool", "platform/service/workerjob", "platform/service/changesets", "platform/service/tables", "platform/service/definitions", "platform/service/savepoints", "platform/service/shadow", "platform/service/verify", "platform/service/stateedit", "platform/service/backup", "platform/service/statereader", "platform/service/workflows", "platform/service/gateway",
 
 	"platform/protocol/console", "platform/tools/runtimes", "platform/tools/modulefile", "platform/protocol/signin", "platform/tools/provision", "platform/tools/kubernetes", "platform/protocol/rpc", "platform/protocol/pgwire", "platform/tools/cli", "platform/tools/local",
 

@@ -29,7 +29,11 @@ func (p Program) Local() cli.Local {
 		Replay: func(ctx context.Context, file, module string, tell func(cli.Replayed)) error {
 			return refusals(local.Replay(ctx, file, module, func(r local.Replayed) { tell(cli.Replayed(r)) }))
 		},
-		RunTest:    func(ctx context.Context, o cli.TestOptions) error { return refusals(runTest(ctx, o)) },
+		RunTest: func(ctx context.Context, o cli.TestOptions) error { return refusals(runTest(ctx, o)) },
+		OpenProject: func(ctx context.Context, o cli.ProjectTestOptions) (cli.ProjectTester, error) {
+			p, err := local.OpenApplication(ctx, o.Dir, o.Files, o.Topics, logger(o.Log))
+			return p, refusals(err)
+		},
 		Declared:   local.Declared,
 		Manifest:   moduleManifest,
 		Remains:    server.Remains,

@@ -25,7 +25,7 @@ func (c *controllerRole) addRoutes(mux *rpc.Router) error {
 	s := c.services
 	mux.Handle("/", c.toLeader(rpc.New(rpc.Deps{
 		Node: c.raft.Node, Topics: s.topics, Pipelines: s.pipelines, Savepoints: s.savepoints, State: s.state, Queries: s.queries, Views: s.views,
-		Usage: usage.New(c.nats.conn, c.options.Clock), Tables: s.definitions, Trials: c.trials(), Shadows: s.shadows, Verifier: s.verifier,
+		Usage: usage.New(c.nats.conn, c.options.Clock), Tables: s.definitions, ChangeSets: s.changeSets, Trials: c.trials(), Shadows: s.shadows, Verifier: s.verifier,
 		Functions: s.functions, Modules: c.exec.modules, Version: c.options.Version, Checks: c.checks(), Metrics: metrics.Handler(c.snapshot),
 		Closing: c.closing, Gate: c.security.gate(), Secrets: c.security.ring, Backup: s.backup, Store: c, Audit: c.security.audit,
 		Cluster: c.clusterDeps(), Internal: c.internal(), Console: console.Handler(web.Files()), SignIn: signIn, Router: &c.apiRoutes,

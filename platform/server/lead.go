@@ -73,6 +73,7 @@ func (c *controllerRole) start(ctx, running context.Context) error {
 	c.tasks.Go(func() { c.sources.watchWAL(running) })
 	c.tasks.Go(func() { c.services.savepoints.RunSchedule(running) })
 	c.tasks.Go(func() { c.services.pipelines.Run(running) })
+	c.tasks.Go(func() { c.services.changeSets.Run(running) })
 	c.tasks.Go(func() { c.runFirstStarts(running) })
 	c.tasks.Go(func() { c.services.shadows.Run(running) })
 	c.tasks.Go(func() { c.services.verifier.Run(running) })

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/control/wakeup"
 	"github.com/weirstream/weir/platform/service/backup"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/definitions"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -17,7 +18,6 @@ import (
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/shadow"
 	"github.com/weirstream/weir/platform/service/statereader"
-	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topicprogress"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/verify"
@@ -48,6 +48,7 @@ type services struct {
 	views         *views.Service
 	queries       *query.Service
 	definitions   *definitions.Service
+	changeSets    *changesets.Service
 	functions     *gateway.Gateway
 	census        workflows.Census
 }
@@ -111,8 +112,10 @@ func (c *controllerRole) createServices() error {
 	c.services.census.Reader = &workflows.Reader{Pipelines: c.services.pipelines.Service, State: c.services.state}
 	c.services.views = c.newViews()
 	c.services.queries = c.answerQueries()
-	stored := tables.New(tables.Options{Module: c.services.pipelines.Deploy.Module, Node: c.raft.Node, Check: c.services.queries.Check, Views: c.services.pipelines.Views, Typing: c.services.pipelines.Typing(), Clock: c.options.Clock})
-	c.services.definitions = definitions.New(stored, c.services.pipelines.Deploy)
+	c.services.changeSets = changesets.New(changesets.Options{
+		Deploy: c.services.pipelines.Deploy, Backfills: c.services.pipelines.Backfill, Queries: c.services.queries, Views: c.services.views, Savepoint: c.services.savepoints.CreateExpiring,
+	})
+	c.services.definitions = definitions.New(c.services.changeSets)
 	c.services.topics.SetUsers(c.services.pipelines.Users)
 	c.shutdown.add(stepServices, c.services.close)
 	var err error

@@ -85,6 +85,13 @@ var methods = map[string]map[string]Access{
 
 		"AcknowledgeIncomplete": {deploys, InNamespace},
 	},
+	"weir.v1.ChangeSetService": {
+		"PlanChangeSet":   {deploys, InNamespace},
+		"ApplyChangeSet":  {deploys, InNamespace},
+		"ListChangeSets":  {readers, InNamespace},
+		"GetChangeSet":    {readers, InNamespace},
+		"CancelChangeSet": {deploys, InNamespace},
+	},
 	"weir.v1.ObserveService": {
 		"ListStandings": {readers, InNamespace},
 		"GetHistory":    {readers, InNamespace},

@@ -13,7 +13,7 @@ const (
 )
 
 // reads are methods that need a high role and change nothing.
-var reads = map[string]bool{"/weir.v1.TokenService/ListTokens": true, "/weir.v1.AuditService/ReadAudit": true}
+var reads = map[string]bool{"/weir.v1.TokenService/ListTokens": true, "/weir.v1.AuditService/ReadAudit": true, "/weir.v1.ChangeSetService/PlanChangeSet": true}
 
 // gathered are methods that come by thousands.
 var gathered = map[string]bool{"/weir.v1.TopicService/Publish": true, "/weir.v1.TopicService/PublishFrames": true,

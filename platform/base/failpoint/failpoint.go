@@ -44,6 +44,7 @@ const (
 	PieceLoaded        = "piece.loaded"         // a piece of state is restored, others are not
 	NameTaken          = "name.taken"           // a successor has its name, the pipeline that had it is still there
 	DifferenceEmitted  = "difference.emitted"   // a sink has received the difference of a backfill, which is in no checkpoint yet
+	ChangeSetBegun     = "changeset.begun"      // a change set is in the catalog, its client does not know
 	WayMade            = "way.made"             // a pipeline is to stand still for its successor
 	BackfillPaused     = "backfill.paused"      // a backfill has caught up and is to stop for the cutover
 	NameResolved       = "name.resolved"        // a stop or resume has found its pipeline, and has not changed it

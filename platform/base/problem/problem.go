@@ -5,6 +5,7 @@ package problem
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // Pos is a 1-based line and column. The zero value means no position.
@@ -33,6 +34,16 @@ func (p Problem) Error() string {
 // Refuse returns an error that wraps kind, whose text follows the message.
 func Refuse(kind error, format string, args ...any) error {
 	return fmt.Errorf("%w: %w", fmt.Errorf(format, args...), kind)
+}
+
+// Message returns the text of an error without the kind that Refuse has appended.
+func Message(err error) string {
+	for e := err; e != nil; e = errors.Unwrap(e) {
+		if both, ok := e.(interface{ Unwrap() []error }); ok && len(both.Unwrap()) == 2 {
+			return strings.TrimSuffix(err.Error(), ": "+both.Unwrap()[1].Error())
+		}
+	}
+	return err.Error()
 }
 
 // hinted is an error with a suggested fix.

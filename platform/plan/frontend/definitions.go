@@ -21,7 +21,7 @@ const (
 
 // Definition describes a statement that creates, alters or drops an object.
 type Definition struct {
-	Statement syntax.Statement // without the keyword PERSISTENT
+	Statement syntax.Statement // without the keyword PERSISTENT, and without a final CASCADE
 	Verb      string           // CREATE, ALTER, DROP or INSERT
 	Kind      string           // empty if the statement is not a definition
 	Path      []syntax.Name    // of the object, or of the table of an INSERT
@@ -54,14 +54,17 @@ func DefinitionOf(s syntax.Statement) *Definition {
 	case *syntax.Persistent:
 		d = DefinitionOf(s.Statement)
 		d.Explicit = true
+	case *syntax.Cascading:
+		d = DefinitionOf(s.Statement)
+		d.Cascade = true
 	case *syntax.CreateTable:
 		if s.Query == nil {
 			d.Kind, d.Path, d.Replace, d.Conditional, d.Temporary = KindTable, s.Name, s.Replace, s.IfMissing, s.Temporary
 		}
 	case *syntax.CreateView:
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Temporary = KindView, s.Name, s.Replace, s.IfMissing, s.Temporary
-		if s.Materialized {
-			d.Kind, d.Force, d.Cascade, d.Explicit = KindMaterializedView, s.Force, s.Cascade, s.Force || s.Cascade
+		if d.Cascade = s.Cascade; s.Materialized {
+			d.Kind, d.Force, d.Explicit = KindMaterializedView, s.Force, s.Force || s.Cascade
 		}
 	case *syntax.CreateFunction:
 		d.Kind, d.Path, d.Replace, d.Conditional, d.Temporary = KindFunction, []syntax.Name{s.Name}, s.Replace, s.IfMissing, s.Temporary
@@ -113,5 +116,5 @@ func (s *Script) DefinesInSession(before *Script) bool {
 	if slices.ContainsFunc(s.SQL.Statements, func(statement syntax.Statement) bool { return local.has(changed(statement)) }) {
 		return false
 	}
-	return s.OnlyCatalogDDL(before) || slices.ContainsFunc(s.Definitions(), func(d *Definition) bool { return d.Explicit })
+	return s.OnlyCatalogDDL(before) || slices.ContainsFunc(s.Definitions(), func(d *Definition) bool { return d.Explicit || d.Cascade })
 }

@@ -10,13 +10,13 @@ import (
 // WithViewTables appends a table for each materialized view that a script reads without declaring it. It calls tables only
 // for names that would otherwise be errors, so the text of a valid script does not change.
 func (s *Script) WithViewTables(tables Tables) *Script {
-	return s.withUndeclaredTables("materialized views", tables)
+	return s.withUndeclaredTables(viewsHeading, tables)
 }
 
 // WithTopicTables appends a table for each topic that a script reads without declaring it. It considers only the names in
 // own, the user's part of the text: a persistent view whose table was dropped must not read a topic of that name instead.
 func (s *Script) WithTopicTables(own *Script, isTopic func(name string) bool) *Script {
-	return s.withUndeclaredTables("topics", func(name string) string {
+	return s.withUndeclaredTables(topicsHeading, func(name string) string {
 		if !isTopic(name) {
 			return ""
 		}
@@ -27,7 +27,7 @@ func (s *Script) WithTopicTables(own *Script, isTopic func(name string) bool) *S
 	})
 }
 
-func (s *Script) withUndeclaredTables(kind string, tables Tables) *Script {
+func (s *Script) withUndeclaredTables(heading string, tables Tables) *Script {
 	if len(s.SQL.Errors) > 0 {
 		return s // the errors are reported when the script is compiled
 	}
@@ -57,5 +57,5 @@ func (s *Script) withUndeclaredTables(kind string, tables Tables) *Script {
 			}
 		}
 	}
-	return s.withStatements("-- The "+kind+" that this script reads:", found)
+	return s.withStatements(heading, found)
 }

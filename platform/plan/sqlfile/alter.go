@@ -20,7 +20,7 @@ func (r *reader) alter(s *syntax.Alter) *syntax.Error {
 		}
 		delete(r.views, name.Text)
 		r.views[last(next.Name)] = next
-		_, err = r.declaredQuery(next.Query, true)
+		_, err = r.declaredView(next, true)
 		return err
 	}
 	t := r.tables[name.Text]
@@ -48,7 +48,7 @@ func AlteredView(v *syntax.CreateView, s *syntax.Alter) (*syntax.CreateView, *sy
 	case *syntax.Rename:
 		next.Name = []syntax.Name{c.To}
 	case *syntax.Ask:
-		next.Columns, next.Query, next.Text = nil, c.Query, c.Text
+		next.Columns, next.Options, next.Query, next.Text = nil, nil, c.Query, c.Text
 	default:
 		return nil, refuse(s, "a view can only be renamed or given a new query; other changes apply only to tables", "%s is a view", last(v.Name))
 	}

@@ -41,7 +41,7 @@ func (r *reader) validateViews() {
 	validate := func(v *syntax.CreateView) {
 		defer r.meter.Scope()()
 		r.current = v.At()
-		if _, err := r.declaredQuery(v.Query, true); err != nil {
+		if _, err := r.declaredView(v, true); err != nil {
 			r.problem(err)
 		}
 	}

@@ -54,6 +54,7 @@ func (r *reader) resolveDialect(s syntax.Statement) *syntax.Error {
 			return err
 		}
 		if len(s.Columns) == 0 {
+			defer r.enterView(s)()
 			s.Columns = r.labels(s.Query)
 		}
 	}
@@ -62,6 +63,8 @@ func (r *reader) resolveDialect(s syntax.Statement) *syntax.Error {
 
 func (r *reader) resolveEmbedded(q *syntax.Query) *syntax.Error {
 	tables, types := syntax.Scans(q), map[string]string{}
+	r.probing = true
+	defer func() { r.probing = false }()
 	for _, name := range tables {
 		all := &syntax.Select{From: &syntax.TableName{Parts: []syntax.Name{{Span: q.Span, Text: name}}}, Items: []syntax.Item{{Value: &syntax.Star{}}}}
 		for _, c := range r.resultColumns(&syntax.Query{Span: q.Span, Body: all}) {

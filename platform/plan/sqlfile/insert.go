@@ -22,7 +22,7 @@ func (r *reader) insert(s *syntax.Insert) *syntax.Error {
 	if err != nil {
 		return err
 	}
-	if rows, err = r.fit(s, t, rows); err != nil {
+	if rows, err = r.fit(r.withRecordedColumns(s, t), t, rows); err != nil {
 		return err
 	}
 	rows = r.withoutReplacedRows(s, t, rows)

@@ -28,8 +28,10 @@ type Request struct {
 	Observer Observer
 }
 
-// Observer receives the intermediate results of a compilation, so that tests can validate them. Its functions can be nil.
+// Observer receives the intermediate results of a compilation. Its fields can be nil.
 type Observer struct {
+	// Columns receives the columns that a stored definition has to record.
+	Columns   *ColumnRecords
 	AfterRule func(rule string, before, after *query.Relation)
 	// Lowered receives a relation, the name of the source or operator that emits its rows, and the names of its columns there, by ID.
 	Lowered func(r *query.Relation, operator string, names map[string]string)

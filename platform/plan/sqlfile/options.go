@@ -239,6 +239,9 @@ func wrongSpan(ok bool) string {
 }
 
 func (r *reader) set(s *syntax.Set) *syntax.Error {
+	if s.Option.IsRecord() {
+		return checkRecord(s.Option)
+	}
 	key := cmp.Or(renamedSettings[s.Option.Key], s.Option.Key)
 	if only, ok := fixedSettings[key]; ok {
 		if !strings.EqualFold(only, s.Option.Value) {

@@ -105,11 +105,11 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 func (r *reader) describe(s *syntax.Look) *syntax.Error {
 	name := s.Name[len(s.Name)-1]
 	if v := r.views[name.Text]; v != nil && s.What == "CREATE" {
-		r.script.Answer = &Answer{Columns: []string{"statement"}, Rows: [][]string{{v.String() + ";"}}}
+		r.script.Answer = &Answer{Columns: []string{"statement"}, Rows: [][]string{{v.WithReads(nil).String() + ";"}}}
 		return nil
 	}
 	if v := r.views[name.Text]; v != nil {
-		rows, err := r.declaredQuery(v.Query, false)
+		rows, err := r.declaredView(v, false)
 		if err != nil {
 			return err
 		}

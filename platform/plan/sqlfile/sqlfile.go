@@ -113,6 +113,7 @@ func (r *reader) compile() {
 	}
 	statements := withOwnEmbeddedQueries(r.source.Statements)
 	r.checkScriptSettings(statements)
+	r.findRecords(statements)
 	r.foresee(statements)
 	for _, s := range statements {
 		r.next(s)
@@ -148,6 +149,10 @@ type reader struct {
 	current    syntax.Span // the statement that is being planned
 	declared   declaredViews
 	boundViews map[*syntax.CreateView]bool
+
+	records map[string][]string // the script's recorded columns, by setting
+	view    *syntax.CreateView  // see enterView
+	probing bool                // a query that the user has not written is being bound
 
 	ttlPerQuery bool // the state TTL changes between queries
 	batchScript bool // its queries run in batch mode, even if a SET after the current statement decides that
@@ -225,7 +230,7 @@ func (r *reader) statement(s syntax.Statement) {
 		return
 	}
 	switch s := s.(type) {
-	case *syntax.Persistent, *syntax.CreatePipeline:
+	case *syntax.Persistent, *syntax.Cascading, *syntax.CreatePipeline:
 		err = refuse(s, definitionHint, "a persistent definition cannot be part of a query or a pipeline")
 	case *syntax.Set:
 		err = r.set(s)
@@ -236,7 +241,7 @@ func (r *reader) statement(s syntax.Statement) {
 	case *syntax.CreateView:
 		if s.Materialized {
 			err = r.materialize(s)
-		} else {
+		} else if err = checkViewOptions(s); err == nil {
 			r.declareView(s)
 		}
 	case *syntax.CreateIndex:
@@ -282,10 +287,14 @@ func last(name []syntax.Name) string { return name[len(name)-1].Text }
 func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { return r.binder().Query(q) }
 
 func (r *reader) binder() *query.Binder {
-	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, BoundViews: r.boundViews, Options: query.Options{
+	b := &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, BoundViews: r.boundViews, View: r.view, Records: r, Options: query.Options{
 		Zone: r.options.zone, Once: r.options.once, Span: duration.ParseSQL, Strict: r.options.strict,
 		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutValue: r.rejectInexactValue, RejectInexact: r.rejectInexact, Emit: r.options.windowEmit(), Sharing: r.sharing, Meter: r.meter,
 	}}
+	if r.probing {
+		b.Records = viewRecords{r}
+	}
+	return b
 }
 
 // scalarBinder returns a binder for expressions outside queries.

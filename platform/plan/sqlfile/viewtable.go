@@ -18,6 +18,14 @@ func hasNullableKey(d *syntax.CreateTable) bool {
 	return with["connector"] == viewsource.Name && with[nullableKeyOption] == "true"
 }
 
+// ViewOf returns the materialized view that a table reads, or an empty string.
+func ViewOf(d *syntax.CreateTable) string {
+	if with := optionsOf(d); with["connector"] == viewsource.Name {
+		return with["view"]
+	}
+	return ""
+}
+
 // emptyLiteralType matches the types of empty literals, which cannot be declared.
 var emptyLiteralType = lazyregexp.New(`\b(?:VAR)?(CHAR|BINARY)\(0\)`)
 

@@ -68,6 +68,10 @@ func (c *session) begun(p *portal) (*answer, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := p.checkResult(a.columns); err != nil {
+			a.close()
+			return nil, err
+		}
 		p.answer = a
 	}
 	return p.answer, nil

@@ -56,7 +56,8 @@ const (
 // refusal is an error that originates in this package.
 type refusal struct {
 	code, text, hint string
-	at               int // 1-based byte offset in the client's query; 0 if unknown
+	routine          string // PostgreSQL's name for the origin of the error, if drivers test it
+	at               int    // 1-based byte offset in the client's query; 0 if unknown
 }
 
 func (r *refusal) Error() string { return r.text }
@@ -105,7 +106,7 @@ func (c *session) errorOf(err error, asked *meaning, text string) *pgproto3.Erro
 		}
 	}
 	if own := (*refusal)(nil); errors.As(err, &own) {
-		out.Code = own.code
+		out.Code, out.Routine = own.code, own.routine
 		if own.at > 0 {
 			out.Position = position(text, own.at-1)
 		}

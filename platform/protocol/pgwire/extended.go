@@ -3,6 +3,7 @@ package pgwire
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -21,6 +22,16 @@ type prepared struct {
 	casts     []syntax.Type      // the types that the client declared; without a name, the type is taken from the context
 	lookup    query.Lookup       // nil unless the statement can be a lookup by key
 	described description
+	announced []column // the result columns that the client has been told; nil if it has not asked
+}
+
+// checkResult rejects a result whose columns differ from those that the client decodes it with. Drivers recognize the error, and
+// prepare the statement again.
+func (p *prepared) checkResult(columns []column) error {
+	if p == nil || p.announced == nil || slices.EqualFunc(p.announced, columns, func(a, b column) bool { return a.name == b.name && a.OID == b.OID }) {
+		return nil
+	}
+	return &refusal{code: notSupported, text: "cached plan must not change result type", hint: "prepare the statement again", routine: "RevalidateCachedQuery"}
 }
 
 // portal is a statement with its parameters.
@@ -202,7 +213,7 @@ func (c *session) describe(m *pgproto3.Describe) (*meaning, string, error) {
 		if p == nil {
 			return nil, "", &refusal{code: noPortal, text: fmt.Sprintf("portal %q does not exist", m.Name)}
 		}
-		return p.meaning, p.text, c.columns(p.meaning, p.formats)
+		return p.meaning, p.text, c.columns(p.prepared, p.meaning, p.formats)
 	}
 	p := c.prepared[m.Name]
 	if p == nil {
@@ -221,11 +232,11 @@ func (c *session) describe(m *pgproto3.Describe) (*meaning, string, error) {
 	if err != nil {
 		return nil, p.text, err
 	}
-	return asked, p.text, c.columns(asked, nil)
+	return asked, p.text, c.columns(p, asked, nil)
 }
 
 // columns sends the description of a statement's result.
-func (c *session) columns(m *meaning, formats []int16) error {
+func (c *session) columns(p *prepared, m *meaning, formats []int16) error {
 	if m == nil || m.command != nil || m.copy != nil {
 		c.backend.Send(&pgproto3.NoData{})
 		return nil
@@ -250,6 +261,12 @@ func (c *session) columns(m *meaning, formats []int16) error {
 	described, err := m.described(from, formats)
 	if err != nil {
 		return err
+	}
+	if err := p.checkResult(described); err != nil {
+		return err
+	}
+	if p != nil {
+		p.announced = described
 	}
 	c.backend.Send(rowDescription(described))
 	return nil

@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -115,6 +116,10 @@ func about(request any) (namespace, target string) {
 		GetMessage() *weirv1.FunctionMessage
 	}:
 		target = m.GetMessage().GetType()
+	case *weirv1.ApplyChangeSetRequest:
+		target = m.GetDeployment().GetProject().GetName()
+	case *weirv1.CancelChangeSetRequest:
+		target = strconv.FormatUint(m.GetId(), 10)
 	case interface{ GetOnlyNamespace() string }:
 		target = m.GetOnlyNamespace()
 	case interface{ GetName() string }:

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/service/backup"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/conntest"
 	"github.com/weirstream/weir/platform/service/definitions"
 	"github.com/weirstream/weir/platform/service/gateway"
@@ -56,6 +57,7 @@ type Deps struct {
 	Queries    *query.Service       // nil: nothing answers SQL
 	Tables     *definitions.Service // with Queries
 	Views      *views.Service       // with Queries
+	ChangeSets *changesets.Service  // with Queries
 	Trials     *conntest.Service    // nil: connectors cannot be tried
 	Shadows    *shadow.Service      // nil: shadow runs are not available
 	Verifier   *verify.Service      // nil: verification is not available
@@ -126,7 +128,8 @@ func New(d Deps) http.Handler {
 		mux.Handle(weirv1connect.NewStoreServiceHandler(&storeHandler{d.Store}, small...))
 	}
 	if d.Queries != nil {
-		names = append(slices.Clip(names), weirv1connect.QueryServiceName)
+		names = append(slices.Clip(names), weirv1connect.QueryServiceName, weirv1connect.ChangeSetServiceName)
+		mux.Handle(weirv1connect.NewChangeSetServiceHandler(&changeSetHandler{d.ChangeSets}, small...))
 		mux.Handle(weirv1connect.NewQueryServiceHandler(&queryHandler{d.Queries, d.Tables, d.Views}, small...))
 	}
 	if d.Functions != nil {

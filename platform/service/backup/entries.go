@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/migrate"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/service/backup/archive"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/topics/jetstream"
@@ -115,10 +116,24 @@ func (p *plan) table(t *archive.Table) {
 		p.add(cmp.Or(t.Kind, "table"), t.Namespace, t.Name, doneMade, step{command: func() catalog.Command {
 			return &catalog.DefineTables{At: p.now(), Namespace: t.Namespace, Tables: []catalog.TableChange{{Name: t.Name, Kind: t.Kind, View: t.View, Statement: statement}}}
 		}})
-	case old.Statement != statement || old.View != t.View:
+	case !frontend.SameDefinition(old.Statement, statement) || old.View != t.View:
 		p.clash(cmp.Or(t.Kind, "table"), catalog.Key(t.Namespace, t.Name), "its statement differs")
 	default:
 		p.add(cmp.Or(t.Kind, "table"), t.Namespace, t.Name, doneThere, step{})
+	}
+}
+
+// owner returns an object to its project.
+func (p *plan) owner(o *catalog.Owner) {
+	switch current := p.view.ProjectOf(o.Namespace, o.Object); current {
+	case "":
+		p.add("owner", o.Namespace, o.Object.String(), doneMade, step{command: func() catalog.Command {
+			return &catalog.ClaimObjects{Namespace: o.Namespace, Project: o.Project, Objects: []catalog.Object{o.Object}}
+		}}).entry.Note = "project " + o.Project
+	case o.Project:
+		p.add("owner", o.Namespace, o.Object.String(), doneThere, step{})
+	default:
+		p.clash("owner", catalog.Key(o.Namespace, o.Object.String()), "it belongs to project "+current)
 	}
 }
 

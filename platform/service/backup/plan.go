@@ -80,6 +80,9 @@ func (r *restoring) plan(ctx context.Context) (*plan, error) {
 			return nil, err
 		}
 	}
+	for i := range c.Owners {
+		p.owner(&c.Owners[i])
+	}
 	// Limits come last: what was above them already stays, and would be refused under them.
 	for i := range c.Namespaces {
 		p.limits(&c.Namespaces[i])

@@ -41,6 +41,9 @@ func (t *savepointSet) records() (*archive.Catalog, []*catalog.Savepoint) {
 		}
 		out.Modules = append(out.Modules, r)
 	}
+	for o := range view.Owners(only) {
+		out.Owners = append(out.Owners, *o)
+	}
 	for t := range view.Tables(only) {
 		out.Tables = append(out.Tables, archive.Table{Namespace: t.Namespace, Name: t.Name, Kind: t.Kind, View: t.View, Statement: t.Statement, Format: t.Format})
 	}

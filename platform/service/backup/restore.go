@@ -174,6 +174,7 @@ func (r *restoring) narrowed(c *archive.Catalog) (*archive.Catalog, error) {
 	out.Tokens = keep(c.Tokens, func(t archive.Token) bool { return t.Namespace == only })
 	out.Secrets = keep(out.Secrets, func(s archive.Secret) bool { return s.Namespace == only })
 	out.Tables = keep(out.Tables, func(t archive.Table) bool { return t.Namespace == only })
+	out.Owners = keep(c.Owners, func(o catalog.Owner) bool { return o.Namespace == only })
 	out.Modules = keep(c.Modules, func(m archive.Module) bool { return m.Namespace == only })
 	out.Topics = keep(c.Topics, func(t archive.Topic) bool { return t.Namespace == only })
 	out.Savepoints = keep(c.Savepoints, func(s archive.Savepoint) bool { return s.Namespace == only })

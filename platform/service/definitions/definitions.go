@@ -1,5 +1,5 @@
 // Package definitions runs the SQL statements that create and drop persistent objects. Materialized views and continuous
-// INSERT statements become ordinary pipelines. Package tables stores the other objects. See ADR 178.
+// INSERT statements become ordinary pipelines. Package tables defines the other objects. See ADR 178.
 package definitions
 
 import (
@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/tables"
@@ -27,22 +29,22 @@ import (
 
 // Service runs definitions.
 type Service struct {
-	tables *tables.Service
-	deploy *deploy.Service
-	busy   sync.Map // the catalog keys of the pipelines that a statement is changing
+	tables  *tables.Service
+	changes *changesets.Service
+	deploy  *deploy.Service
+	busy    sync.Map // the catalog keys of the pipelines that a statement is changing
 }
 
 // New returns the service.
-func New(t *tables.Service, d *deploy.Service) *Service { return &Service{tables: t, deploy: d} }
+func New(changes *changesets.Service) *Service {
+	return &Service{tables: tables.New(changes), changes: changes, deploy: changes.Deploy}
+}
 
 // handler runs one statement. It can report an error at a position of the script as a *syntax.Error.
 type handler func(*execution, context.Context, *frontend.Definition) error
 
-// kinds contains the handlers of each frontend.Definition.Kind, except tables and views, which are applied in batches.
+// kinds contains the handlers of each frontend.Definition.Kind that runs as a pipeline.
 var kinds = map[string]struct{ create, drop handler }{
-	frontend.KindFunction:         {(*execution).defineObject, (*execution).defineObject},
-	frontend.KindModel:            {(*execution).defineObject, (*execution).defineObject},
-	frontend.KindCatalog:          {(*execution).defineObject, (*execution).defineObject},
 	frontend.KindMaterializedView: {(*execution).createView, (*execution).dropView},
 	frontend.KindIndex:            {(*execution).createIndex, (*execution).dropIndex},
 	frontend.KindPipeline:         {(*execution).createPipeline, (*execution).dropPipeline},
@@ -73,7 +75,7 @@ func (s *Service) Define(ctx context.Context, r *weirv1.DefineTablesRequest) (*w
 	}
 	list := input.Definitions()
 	if list == nil {
-		return s.tables.Define(ctx, namespace, input) // it names the first statement that is invalid here
+		return s.tables.Define(ctx, tables.Session{Namespace: namespace}, input) // it names the first statement that is invalid here
 	}
 	if errs := session.SQL.Errors; len(errs) > 0 {
 		return nil, problem.Refuse(catalog.ErrInvalid, "invalid session statements: %s", errs[0].Message)
@@ -94,15 +96,18 @@ func (s *Service) Define(ctx context.Context, r *weirv1.DefineTablesRequest) (*w
 
 // next runs the first statement or batch of a list, and returns the number of its statements.
 func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n int, err error) {
-	for n < len(list) && !list[n].Local() && (list[n].Kind == frontend.KindTable || list[n].Kind == frontend.KindView) {
+	for n < len(list) && isBatched(list[n]) {
 		n++
 	}
-	if n > 0 {
-		out, err := x.tables.Define(ctx, x.namespace, x.only(list[:n]...))
-		x.out.Done, x.out.Notes = append(x.out.Done, out.GetDone()...), append(x.out.Notes, out.GetNotes()...)
-		return n, err
-	}
 	d := list[0]
+	switch {
+	case n > 0:
+		return n, x.define(ctx, list[:n]...)
+	case tables.Handles(d) && d.Verb == "DROP" && d.Cascade:
+		return 1, x.dropCascading(ctx, d)
+	case tables.Handles(d):
+		return 1, x.define(ctx, d)
+	}
 	if d.Local() {
 		x.locals = append(x.locals, localOf(x.input.SQL.Text, d))
 		return 1, nil
@@ -110,23 +115,34 @@ func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n in
 	if err := tables.CheckDatabase(d.Path, x.namespace); err != nil && d.Verb != "INSERT" {
 		return 0, err
 	}
+	run := kinds[d.Kind].create
 	if d.Verb == "DROP" {
-		return 1, kinds[d.Kind].drop(x, ctx, d)
+		run = kinds[d.Kind].drop
 	}
-	return 1, kinds[d.Kind].create(x, ctx, d)
+	for {
+		if err := run(x, ctx, d); !x.changes.AwaitedOther(ctx, err) {
+			return 1, err
+		}
+	}
 }
 
-// only returns consecutive statements of the input as a script of their own. The earlier statements have become persistent
-// objects, so they apply only through the catalog.
-func (x *execution) only(list ...*frontend.Definition) *frontend.Script {
-	return x.input.Excerpt(syntax.Span{From: list[0].Statement.At().From, To: list[len(list)-1].Statement.At().To})
+// isBatched reports whether a statement is applied atomically with its neighbors. Functions and catalogs are not, because they
+// change how later statements are parsed.
+func isBatched(d *frontend.Definition) bool {
+	return tables.Handles(d) && (d.Kind == frontend.KindTable || d.Kind == frontend.KindView) && (d.Verb != "DROP" || !d.Cascade)
 }
 
-func (x *execution) defineObject(ctx context.Context, d *frontend.Definition) error {
-	done, err := x.tables.DefineObject(ctx, x.namespace, x.only(d), d)
-	if err == nil {
-		x.report("%s", done)
+// define runs consecutive statements of the input as a script of their own. The earlier statements have become persistent objects,
+// so they apply only through the catalog.
+func (x *execution) define(ctx context.Context, list ...*frontend.Definition) error {
+	session := tables.Session{Namespace: x.namespace, Cascade: slices.ContainsFunc(list, func(d *frontend.Definition) bool { return d.Cascade })}
+	for _, l := range x.locals {
+		if set, ok := l.Statement.(*syntax.Set); ok && set.Option.Key == zoneSetting {
+			session.Zone = set.Option.Value
+		}
 	}
+	out, err := x.tables.Define(ctx, session, x.input.Excerpt(syntax.Span{From: list[0].Statement.At().From, To: list[len(list)-1].Statement.At().To}))
+	x.out.Done, x.out.Notes = append(x.out.Done, out.GetDone()...), append(x.out.Notes, out.GetNotes()...)
 	return err
 }
 

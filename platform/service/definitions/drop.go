@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -43,33 +44,81 @@ func (x *execution) drop(ctx context.Context, d *frontend.Definition, p *catalog
 	if _, err := x.owned(ctx, d, p); err != nil {
 		return err
 	}
-	readers, err := x.readersOf(ctx, p)
+	views, readers, err := x.dependentsOf(ctx, p)
 	if err != nil {
 		return err
 	}
-	if len(readers) > 0 && !d.Cascade {
+	if len(views)+len(readers) > 0 && !d.Cascade {
 		var names []string
+		for _, view := range views {
+			names = append(names, "view "+view)
+		}
 		for _, r := range readers {
 			names = append(names, "pipeline "+r.Name)
 		}
 		return problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot drop %s: it is read by %s", what, strings.Join(names, ", ")), "drop the readers first, or add CASCADE")
 	}
+	if err := x.checkIdle(views, append(readers, p)); err != nil {
+		return err
+	}
 	return x.dropWithReaders(ctx, p, d.Cascade, map[string]bool{})
 }
 
-// readersOf returns the other pipelines that read the views of a pipeline.
-func (x *execution) readersOf(ctx context.Context, p *catalog.Pipeline) (readers []*catalog.Pipeline, err error) {
-	views, err := x.deploy.ViewsOfPipeline(ctx, p)
-	if err != nil || len(views) == 0 {
-		return nil, err
+// checkIdle rejects a drop before its first effect if a change set concerns one of its objects.
+func (x *execution) checkIdle(views []string, readers []*catalog.Pipeline, objects ...catalog.Object) error {
+	for _, view := range views {
+		objects = append(objects, catalog.ObjectOf(catalog.ObjectTable, view))
 	}
-	reads, err := x.deploy.ViewReads(ctx, x.deploy.Catalog(), x.namespace)
-	for _, r := range reads {
-		if r.Reader.UID != p.UID && slices.ContainsFunc(views, func(v pipelines.View) bool { return v.Name == r.View }) {
-			readers = append(readers, r.Reader)
+	for _, p := range readers {
+		objects = append(objects, catalog.ObjectOf(catalog.ObjectPipeline, p.Name))
+	}
+	return pipelines.CheckChangeSets(x.deploy.Catalog(), x.namespace, objects, nil)
+}
+
+// dependentsOf returns the plain views and the other pipelines that read the materialized views of a pipeline.
+func (x *execution) dependentsOf(ctx context.Context, p *catalog.Pipeline) (views []string, readers []*catalog.Pipeline, err error) {
+	own, err := x.deploy.ViewsOfPipeline(ctx, p)
+	if err != nil {
+		return nil, nil, err
+	}
+	views, readers, err = x.changes.Dependents(ctx, x.namespace, pipelines.ViewObjects(own))
+	return views, slices.DeleteFunc(readers, func(r *catalog.Pipeline) bool { return r.UID == p.UID }), err
+}
+
+// dropCascading drops a table, view, function, model or catalog after its dependents.
+func (x *execution) dropCascading(ctx context.Context, d *frontend.Definition) error {
+	t, ok := x.deploy.Catalog().DefinitionOf(x.namespace, d.Object())
+	if ok && t.View == (d.Kind == frontend.KindView) && tables.CheckDatabase(d.Path, x.namespace) == nil { // otherwise, define reports why not
+		views, readers, err := x.changes.Dependents(ctx, x.namespace, []catalog.Object{d.Object()})
+		if err != nil {
+			return err
+		}
+		if err := x.checkIdle(views, readers, d.Object()); err != nil {
+			return err
+		}
+		if err := x.dropDependents(ctx, views, readers, map[string]bool{}); err != nil {
+			return err
 		}
 	}
-	return slices.Compact(readers), err
+	return x.define(ctx, d)
+}
+
+// dropDependents drops pipelines, and then plain views.
+func (x *execution) dropDependents(ctx context.Context, views []string, readers []*catalog.Pipeline, visited map[string]bool) error {
+	for _, reader := range readers {
+		if err := x.dropWithReaders(ctx, reader, false, visited); err != nil {
+			return err
+		}
+	}
+	var script strings.Builder
+	for _, view := range slices.Backward(views) {
+		if _, exists := x.deploy.Catalog().Table(x.namespace, view); exists { // it can also read a pipeline that was dropped
+			script.WriteString("DROP VIEW `" + view + "`;")
+		}
+	}
+	out, err := x.tables.Define(ctx, tables.Session{Namespace: x.namespace, Cascade: true}, frontend.ParseSQL(nil, script.String()))
+	x.out.Done = append(x.out.Done, out.GetDone()...)
+	return err
 }
 
 // dropWithReaders deletes a pipeline after its readers, so that an interrupted statement can be repeated. It only stops a
@@ -91,14 +140,12 @@ func (x *execution) dropWithReaders(ctx context.Context, p *catalog.Pipeline, ac
 	case p.Hidden():
 		return x.cancelBackfill(ctx, p)
 	}
-	readers, err := x.readersOf(ctx, p)
+	views, readers, err := x.dependentsOf(ctx, p)
 	if err != nil {
 		return err
 	}
-	for _, reader := range readers {
-		if err := x.dropWithReaders(ctx, reader, false, visited); err != nil {
-			return err
-		}
+	if err := x.dropDependents(ctx, views, readers, visited); err != nil {
+		return err
 	}
 	if err := x.delete(ctx, p, acceptsLoss); err != nil {
 		return err

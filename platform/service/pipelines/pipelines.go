@@ -145,7 +145,12 @@ type Options struct {
 // Service serves pipelines.
 type Service struct {
 	Options Options
+	*shared
+	draft *Draft // nil for the real catalog
+}
 
+// shared is the state that a Service has in common with its drafts.
+type shared struct {
 	// naming is held, shared, from keeping a graph or a file until the catalog names
 	// it, and alone by the sweep while it deletes one.
 	naming  sync.RWMutex
@@ -184,7 +189,7 @@ func New(o Options) *Service {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Service{Options: o, uses: map[catalog.Digest]Uses{}, types: map[string]string{}}
+	return &Service{Options: o, shared: &shared{uses: map[catalog.Digest]Uses{}, types: map[string]string{}}}
 }
 
 // ProblemsError says what is wrong with a pipeline file, with places and hints.
@@ -218,7 +223,13 @@ var ErrRefused = errors.New("refused")
 
 func (s *Service) Now() int64 { return s.Options.Clock().UnixMicro() }
 
-func (s *Service) Catalog() *catalog.State { return s.Options.Node.View() }
+// Catalog returns the current version of the catalog, or that of the service's draft.
+func (s *Service) Catalog() *catalog.State {
+	if s.draft != nil {
+		return s.draft.State
+	}
+	return s.Options.Node.View()
+}
 
 func (s *Service) Find(what, namespace, name string) (*catalog.Pipeline, error) {
 	p, ok := s.Catalog().PipelineNamed(topics.Namespace(namespace), name)
@@ -315,6 +326,9 @@ func (s *Service) List(ctx context.Context, r *weirv1.ListPipelinesRequest) (*we
 
 // ReadObject reads an object and holds it against its digest.
 func (s *Service) ReadObject(ctx context.Context, name string, want catalog.Digest) ([]byte, error) {
+	if s.draft != nil && s.draft.Objects[name] != nil {
+		return s.draft.Objects[name], nil
+	}
 	b, err := blob.ReadRange(ctx, s.Options.Blobs, name, 0, -1)
 	if err != nil {
 		return nil, err

@@ -101,6 +101,12 @@ func (s *Service) named() map[string]bool {
 			named[objects.Failure(r.Failed.Evidence)] = true
 		}
 	}
+	for set := range state.ChangeSets("") {
+		named[objects.File(set.Contents)] = true
+		for i := range set.Switch.Pipelines {
+			definition(set.Switch.Pipelines[i].Revision.Graph, set.Switch.Pipelines[i].Revision.Spec)
+		}
+	}
 	for sp := range state.Savepoints() {
 		definition(sp.Graph, sp.Spec)
 	}

@@ -182,5 +182,8 @@ func (s *Service) orphanWarnings(ctx context.Context, p *catalog.Pipeline) (warn
 			warnings = append(warnings, fmt.Sprintf("pipeline %s reads view %s, and cannot run until that view exists again", r.Reader.Name, r.View))
 		}
 	}
+	for _, plain := range BrokenViews(s.Catalog(), p.Namespace, u.views, nil) {
+		warnings = append(warnings, "the deletion breaks "+plain)
+	}
 	return slices.Compact(warnings)
 }

@@ -10,11 +10,6 @@ import (
 
 // lasting returns the statement that defines a persistent table or view, or an empty string if there is none.
 func (t *tables) lasting(name string) string {
-	if t.drafts != nil {
-		if statement, found := t.drafts(name); found {
-			return statement
-		}
-	}
 	return t.pipelines.Table(t.namespace, name)
 }
 
@@ -46,11 +41,13 @@ func (t *tables) Kinds() map[string]string {
 	return kinds
 }
 
-// Check validates a script without running it. drafts contains pending changes to persistent
-// tables, with an empty statement for a dropped table.
-func (s *Service) Check(ctx context.Context, namespace string, script *frontend.Script, drafts func(name string) (statement string, found bool)) error {
-	tables := s.tables(ctx, namespace)
-	tables.drafts = drafts
-	_, _, err := s.plan(&request{RunQueryRequest: &weirv1.RunQueryRequest{Namespace: namespace}, script: script}, tables)
-	return err
+// Check validates a script of definitions against the objects of another catalog, without running it. It returns the columns
+// that its views use.
+func (s *Service) Check(ctx context.Context, objects Pipelines, namespace string, script *frontend.Script) (*sqlfile.ColumnRecords, error) {
+	checker := *s
+	checker.options.Pipelines = objects
+	tables := checker.tables(ctx, namespace)
+	tables.checked = sqlfile.NewColumnRecords()
+	_, _, err := checker.plan(&request{RunQueryRequest: &weirv1.RunQueryRequest{Namespace: namespace}, script: script}, tables)
+	return tables.checked, err
 }

@@ -212,7 +212,7 @@ func (s *Service) plan(r *request, tables *tables) (*planner.Plan, *sqlfile.Scri
 func (s *Service) planMetered(meter *budget.Meter, r *request, tables *tables) (*planner.Plan, *sqlfile.Script, error) {
 	submitted := r.parse(meter)
 	compile := func(script *frontend.Script) (*sqlfile.Script, []pipelinespec.Problem, error) {
-		return sqlfile.Compile(meter, sqlfile.Request{Name: "query", SQL: script.SQL, Topics: tables, Once: !r.GetFollow()})
+		return sqlfile.Compile(meter, sqlfile.Request{Name: "query", SQL: script.SQL, Topics: tables, Once: !r.GetFollow(), Observer: sqlfile.Observer{Columns: tables.checked}})
 	}
 	if tables.pipelines != nil {
 		if err := tables.pipelines.PushInlineFunctions(tables.ctx, tables.namespace, submitted); err != nil {
@@ -226,7 +226,7 @@ func (s *Service) planMetered(meter *budget.Meter, r *request, tables *tables) (
 	}
 	inferred, err := tables.infer(submitted, whole)
 	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok {
-		if tables.drafts == nil {
+		if tables.checked == nil {
 			return nil, nil, refused(bad.Problems)
 		}
 		// A persistent table that is being defined requires no columns if it is only a template for LIKE.
@@ -296,7 +296,7 @@ func (t *tables) infer(submitted, whole *frontend.Script) (*frontend.Script, err
 	if t.pipelines == nil {
 		return whole, nil
 	}
-	return t.pipelines.Infer(t.ctx, t.namespace, whole, pipelines.Inference{Persistent: !setsOptions(submitted.SQL), Draft: t.drafts != nil})
+	return t.pipelines.Infer(t.ctx, t.namespace, whole, pipelines.Inference{Persistent: !setsOptions(submitted.SQL), Draft: t.checked != nil})
 }
 
 // tables are the topics and the views of a namespace, for the planner and for SQL.
@@ -309,9 +309,9 @@ type tables struct {
 	inferred    []string // see Job.Inferred
 	notes       []string
 	supplied    map[string]*Supplied
-	usesSecrets bool                                             // the planner has looked up a secret
-	drafts      func(name string) (statement string, found bool) // pending changes to persistent tables; nil if there are none
-	keys        map[string][]string                              // see Key
+	usesSecrets bool                   // the planner has looked up a secret
+	checked     *sqlfile.ColumnRecords // nil unless definitions are being checked
+	keys        map[string][]string    // see Key
 }
 
 // Module implements planner.World.

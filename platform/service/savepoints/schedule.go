@@ -106,7 +106,7 @@ func (s *Service) RunSchedule(ctx context.Context) {
 			slots <- struct{}{}
 			creating.Go(func() {
 				defer busy.Delete(p.UID)
-				err := s.createScheduled(ctx, p.UID)
+				err := s.CreateExpiring(ctx, p.UID)
 				<-slots
 				pause := scheduleEvery // the next round may have read the catalog already
 				if err != nil && ctx.Err() == nil {
@@ -119,7 +119,8 @@ func (s *Service) RunSchedule(ctx context.Context) {
 	}
 }
 
-func (s *Service) createScheduled(ctx context.Context, uid string) error {
+// CreateExpiring creates a savepoint of a pipeline that is retained like a scheduled one.
+func (s *Service) CreateExpiring(ctx context.Context, uid string) error {
 	ctx, cancel := context.WithTimeout(ctx, makeLimit)
 	defer cancel()
 	return s.options.MakeScheduled(ctx, uid)

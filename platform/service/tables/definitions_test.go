@@ -31,10 +31,12 @@ func (u *user) await(sql, text string) {
 	}
 }
 
-func (u *user) contains(got, want string) {
+func (u *user) contains(got string, texts ...string) {
 	u.t.Helper()
-	if !strings.Contains(got, want) {
-		u.t.Errorf("got %s\nwant %q", got, want)
+	for _, want := range texts {
+		if !strings.Contains(got, want) {
+			u.t.Errorf("got %s\nwant %q", got, want)
+		}
 	}
 }
 
@@ -138,6 +140,7 @@ func TestModelsAndCatalogsPersist(t *testing.T) {
 	u.wants("SHOW CATALOGS", "default_catalog\nshop")
 	u.wants("SHOW TABLES", "labeled\nsales\nsold\n3 rows")
 	u.wants("CREATE TABLE shop.public.t (id INT); SHOW CREATE TABLE shop.public.t", "db.invalid")
-	u.wants("DROP MODEL sales; DROP CATALOG shop; DROP FUNCTION MIDDLE", "dropped model sales\ndropped catalog shop\ndropped function middle")
+	u.wants("DROP MODEL sales", "would break view labeled (it uses model sales)")
+	u.wants("DROP VIEW labeled; DROP MODEL sales; DROP CATALOG shop; DROP FUNCTION MIDDLE", "dropped model sales\ndropped catalog shop\ndropped function middle")
 	u.wants("DESCRIBE sales", "cents INT")
 }

@@ -71,20 +71,20 @@ func TestDefinitionsKeepTheDialectOfThePostgresPort(t *testing.T) {
 	run("drop materialized view stored", "2BP01")
 	run("drop materialized view stored cascade", "DROP MATERIALIZED VIEW")
 
-	r, err := http.Post(u.url+"/v1/sql", "application/json", strings.NewReader(`{"sql":"DROP VIEW plain"}`))
+	r, err := http.Post(u.url+"/v1/sql", "application/json", strings.NewReader(`{"sql":"DROP VIEW plain CASCADE"}`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Body.Close()
 	body, _ := io.ReadAll(r.Body)
-	u.contains(string(body), `"rows":[["dropped view plain"]]`)
+	u.contains(string(body), `"rows":[["dropped materialized view of_plain"],["dropped view plain"]]`)
 	u.contains(u.weir("audit"), "created materialized view stored")
 	u.contains(u.weir("audit"), "dropped view plain")
 }
 
 func TestDefinitionsRequireTheDeployRole(t *testing.T) {
 	for _, role := range []catalog.Role{catalog.RoleRead, catalog.RoleApp} {
-		_, err := definitions.New(nil, nil).Define(auth.With(t.Context(), auth.Principal{Role: role}), &weirv1.DefineTablesRequest{Sql: "DROP VIEW v"})
+		_, err := new(definitions.Service).Define(auth.With(t.Context(), auth.Principal{Role: role}), &weirv1.DefineTablesRequest{Sql: "DROP VIEW v"})
 		if !errors.Is(err, auth.ErrDenied) {
 			t.Errorf("role %s: %v", role, err)
 		}

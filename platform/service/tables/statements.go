@@ -1,16 +1,19 @@
 package tables
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/project"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
-	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -18,28 +21,20 @@ func refuse(at syntax.Node, hint, format string, args ...any) *syntax.Error {
 	return &syntax.Error{Span: at.At(), Message: fmt.Sprintf(format, args...), Hint: hint}
 }
 
-func last(path []syntax.Name) syntax.Name { return path[len(path)-1] }
+func tableNamed(name string) catalog.Object { return catalog.ObjectOf(catalog.ObjectTable, name) }
 
-// path returns the name of the object that a statement applies to.
-func path(s syntax.Statement) []syntax.Name {
-	switch s := s.(type) {
-	case *syntax.CreateTable:
-		return s.Name
-	case *syntax.CreateView:
-		return s.Name
-	case *syntax.Alter:
-		return s.Name
-	case *syntax.Drop:
-		return s.Name
+// kindOf returns the kind of an existing definition.
+func kindOf(d project.Definition) string {
+	if d.View {
+		return frontend.KindView
 	}
-	return []syntax.Name{{}}
+	kind, _ := d.Object.Split()
+	return kind
 }
 
-func kind(view bool) string {
-	if view {
-		return "view"
-	}
-	return "table"
+// Handles reports whether a statement is about an object that this package defines.
+func Handles(s *frontend.Definition) bool {
+	return s.Object() != "" && s.Kind != frontend.KindMaterializedView && !s.Temporary
 }
 
 // CheckDatabase rejects a name in another database.
@@ -52,129 +47,101 @@ func CheckDatabase(path []syntax.Name, namespace string) error {
 	return nil
 }
 
-func (d *drafts) statement(s syntax.Statement) error {
-	if err := CheckDatabase(path(s), d.namespace); err != nil {
+func (d *drafts) statement(ctx context.Context, s *frontend.Definition) error {
+	if !Handles(s) {
+		return refuse(s.Statement, "run this statement separately with weir sql, or use weir pipeline apply", "this statement cannot be part of a script of persistent definitions")
+	}
+	if err := CheckDatabase(s.Path, d.Namespace); err != nil {
 		return err
 	}
-	switch s := s.(type) {
-	case *syntax.CreateTable:
-		if !s.Temporary {
-			return d.createTable(s)
-		}
-	case *syntax.CreateView:
-		if !s.Materialized && !s.Temporary {
-			return d.createView(s)
-		}
-	case *syntax.Alter:
-		return d.alter(s)
-	case *syntax.Drop:
-		if (s.What == "TABLE" || s.What == "VIEW") && !s.Temporary {
-			return d.drop(s)
-		}
+	_, name := s.Object().Split()
+	what := s.Kind + " " + name
+	if s.Verb == "CREATE" {
+		return d.create(ctx, s, what)
 	}
-	return refuse(s, "run this statement separately with weir sql, or use weir pipeline apply", "this statement cannot be part of a script of persistent definitions")
-}
-
-func (d *drafts) createTable(s *syntax.CreateTable) error {
-	name := last(s.Name)
-	old := d.table(name.Text)
-	if old != nil && s.IfMissing && !old.View {
-		d.say("table %s already exists", name.Text)
-		return nil
-	}
-	if err := d.check(d.script.Excerpt(s.At()), name.Text); err != nil {
-		return err
-	}
-	if s.Like != nil {
-		like, err := d.defined(last(s.Like))
-		if err != nil {
-			return err
-		}
-		s = sqlfile.Merged(s, like)
-	}
-	if o := sqlfile.PlainSecret(s.Options); o != nil {
-		return refuse(o, "store the value with weir secret set NAME, and use ${secret:NAME}", "option '%s' is a secret and cannot be stored as plain text in a persistent table", o.Key)
-	}
-	return d.make(name, s.String(), s.Replace, false)
-}
-
-func (d *drafts) createView(s *syntax.CreateView) error {
-	name := last(s.Name)
-	if old := d.table(name.Text); old != nil && s.IfMissing && old.View {
-		d.say("view %s already exists", name.Text)
-		return nil
-	}
-	if err := d.check(d.script.Excerpt(s.At()), name.Text); err != nil {
-		return err
-	}
-	return d.make(name, s.String(), s.Replace, true)
-}
-
-// make records the definition of a table or view.
-func (d *drafts) make(name syntax.Name, statement string, replace, view bool) error {
-	old := d.table(name.Text)
+	old, err := d.find(ctx, s)
 	switch {
-	case old != nil && old.View != view:
-		return refuse(name, "choose another name, or drop the existing object first", "%s %s already exists", kind(old.View), name.Text)
-	case old != nil && old.Statement == statement:
-		d.say("%s %s is unchanged", kind(view), name.Text)
-		return nil
-	case old != nil && !replace:
-		return refuse(name, fmt.Sprintf("use CREATE OR REPLACE %[1]s or ALTER %[1]s", strings.ToUpper(kind(view))), "%s %s already exists with a different definition", kind(view), name.Text)
-	case old != nil:
-		d.say("changed %s %s", kind(view), name.Text)
+	case err != nil:
+		return err
+	case old == "":
+		d.say("%s does not exist", what)
+	case s.Verb == "ALTER":
+		return d.alter(s, old)
 	default:
-		d.say("created %s %s", kind(view), name.Text)
+		d.put(s, s.Object(), "")
+		maps.DeleteFunc(d.renames, func(_, to string) bool { return tableNamed(to) == s.Object() })
+		d.say("dropped %s", what)
 	}
-	d.put(name.Text, statement, view)
 	return nil
 }
 
-func (d *drafts) drop(s *syntax.Drop) error {
-	name, view := last(s.Name), s.What == "VIEW"
-	old, err := d.find(name, view, s.IfPresent)
-	if err != nil {
-		return err
-	}
-	if old == "" {
-		d.say("%s %s does not exist", kind(view), name.Text)
+func (d *drafts) create(ctx context.Context, s *frontend.Definition, what string) error {
+	old := d.current(s.Object())
+	switch exists := old.Statement != ""; {
+	case exists && kindOf(old) != s.Kind:
+		return refuse(s.Name(), "choose another name, or drop the existing object first", "%s %s already exists", kindOf(old), s.Name().Text)
+	case exists && s.Conditional:
+		d.say("%s already exists", what)
 		return nil
+	case s.Kind == frontend.KindCatalog && CheckDatabase([]syntax.Name{s.Name(), {}}, d.Namespace) == nil:
+		return refuse(s.Name(), "choose another name", "%s already qualifies the tables of the namespace", s.Name().Text)
 	}
-	d.put(name.Text, "", view)
-	d.say("dropped %s %s", kind(view), name.Text)
+	statement, err := d.script.StoredForm(s, d.Zone, func(name syntax.Name) (*syntax.CreateTable, error) { return d.template(ctx, name) })
+	switch {
+	case err != nil:
+		return err
+	case old.Statement == "":
+		d.say("created %s", what)
+	case s.Replace:
+		d.say("changed %s", what)
+	case frontend.SameDefinition(old.Statement, d.typed(ctx, statement)):
+		d.say("%s is unchanged", what)
+		return nil
+	default:
+		return refuse(s.Name(), "use CREATE OR REPLACE "+strings.ToUpper(s.Kind), "%s already exists with a different definition", what)
+	}
+	d.put(s, s.Object(), statement)
 	return nil
 }
 
-// find returns the statement of a table or view, or an empty string if it is missing and ifPresent is set.
-func (d *drafts) find(name syntax.Name, view, ifPresent bool) (string, error) {
-	old := d.table(name.Text)
+// typed returns a statement with the types that a function receives from its module.
+func (d *drafts) typed(ctx context.Context, statement string) string {
+	modules := func(name string) (planner.Module, bool) {
+		return d.service.changes.Deploy.Module(ctx, d.Namespace, name)
+	}
+	return frontend.ParseSQL(nil, statement).Typed(modules).SQL.Text
+}
+
+// find returns the stored statement of the object that s refers to. It is empty if the object is missing and s has IF EXISTS.
+func (d *drafts) find(ctx context.Context, s *frontend.Definition) (string, error) {
+	name, old := s.Name(), d.current(s.Object())
 	switch {
-	case old != nil && old.View == view:
+	case old.Statement != "" && kindOf(old) == s.Kind:
 		return old.Statement, nil
-	case old != nil:
-		return "", refuse(name, "write "+strings.ToUpper(kind(old.View)), "%s is a %s", name.Text, kind(old.View))
-	case ifPresent:
+	case old.Statement != "":
+		return "", refuse(name, "write "+strings.ToUpper(kindOf(old)), "%s is a %s", name.Text, kindOf(old))
+	case s.Conditional:
 		return "", nil
 	}
-	materialized, _ := d.service.options.Views(d.ctx, d.namespace) // only for the hint, so a partial list is enough
+	materialized, _ := d.service.changes.Deploy.Views(ctx, d.Namespace) // only for the hint, so a partial list is enough
 	for _, v := range materialized {
-		if v.Name == name.Text {
+		if tableNamed(v.Name) == s.Object() {
 			return "", refuse(name, "use DROP MATERIALIZED VIEW or CREATE OR REPLACE MATERIALIZED VIEW, or apply the pipeline's file again",
 				"%s is a materialized view of pipeline %s", name.Text, v.Pipeline.Name)
 		}
 	}
 	var names []string
-	for t := range d.view.Tables(d.namespace) {
-		if t.Kind == "" && t.View == view {
+	for t := range d.state.Tables(d.Namespace) {
+		if kindOf(project.Definition{Object: catalog.ObjectOf(t.Kind, t.Name), View: t.View}) == s.Kind {
 			names = append(names, t.Name)
 		}
 	}
-	return "", refuse(name, nearest.Suggest(name.Text, names), "persistent %s %s does not exist", kind(view), name.Text)
+	return "", refuse(name, nearest.Suggest(name.Text, names), "persistent %s %s does not exist", s.Kind, name.Text)
 }
 
-// defined returns the parsed definition of a persistent table.
-func (d *drafts) defined(name syntax.Name) (*syntax.CreateTable, error) {
-	statement, err := d.find(name, false, false)
+// template returns the table of a LIKE clause.
+func (d *drafts) template(ctx context.Context, name syntax.Name) (*syntax.CreateTable, error) {
+	statement, err := d.find(ctx, &frontend.Definition{Kind: frontend.KindTable, Path: []syntax.Name{name}})
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +154,7 @@ func (d *drafts) defined(name syntax.Name) (*syntax.CreateTable, error) {
 
 // definition parses a statement from the catalog. It was validated when it was created, unless it came from a backup.
 func definition(name, statement string) (syntax.Statement, error) {
-	parsed := syntax.Parse(nil, statement)
+	parsed := frontend.ParseSQL(nil, statement).SQL
 	if read := parsed.Statements; len(parsed.Errors) == 0 && len(read) == 1 {
 		switch read[0].(type) {
 		case *syntax.CreateTable, *syntax.CreateView:
@@ -197,71 +164,54 @@ func definition(name, statement string) (syntax.Statement, error) {
 	return nil, problem.Hint(problem.Refuse(catalog.ErrDamaged, "table %s: cannot parse its stored definition", name), "drop the table and create it again")
 }
 
-func (d *drafts) alter(s *syntax.Alter) error {
-	name := last(s.Name)
-	old, err := d.find(name, s.View, s.IfPresent)
+func (d *drafts) alter(s *frontend.Definition, old string) error {
+	change, name := s.Statement.(*syntax.Alter), s.Name().Text
+	read, err := definition(name, old)
 	if err != nil {
 		return err
 	}
-	if old == "" {
-		d.say("%s %s does not exist", kind(s.View), name.Text)
-		return nil
-	}
-	read, err := definition(name.Text, old)
-	if err != nil {
-		return err
-	}
-	var to, statement string
+	var next fmt.Stringer
 	var wrong *syntax.Error
-	switch was := read.(type) {
-	case *syntax.CreateTable:
-		var next *syntax.CreateTable
-		if next, wrong = sqlfile.Altered(was, s); wrong == nil {
-			if o := sqlfile.PlainSecret(next.Options); o != nil {
-				return refuse(s, "store the value with weir secret set NAME, and use ${secret:NAME}", "option '%s' is a secret and cannot be stored as plain text in a persistent table", o.Key)
-			}
-			to, statement = last(next.Name).Text, next.String()
-		}
-	case *syntax.CreateView:
-		var next *syntax.CreateView
-		if next, wrong = sqlfile.AlteredView(was, s); wrong == nil {
-			to, statement = last(next.Name).Text, next.String()
+	if view, ok := read.(*syntax.CreateView); ok {
+		next, wrong = sqlfile.AlteredView(view, change)
+	} else {
+		var table *syntax.CreateTable
+		if table, wrong = sqlfile.Altered(read.(*syntax.CreateTable), change); wrong == nil {
+			next, err = table, frontend.CheckStoredOptions(s.Kind, table.Options)
 		}
 	}
 	if wrong != nil {
 		return wrong
 	}
-	if to != name.Text {
-		if other := d.table(to); other != nil {
-			return refuse(s, "drop the existing object first", "%s %s already exists", kind(other.View), to)
-		}
-		d.put(name.Text, "", s.View)
-		d.say("renamed %s %s to %s", kind(s.View), name.Text, to)
-	} else {
-		d.say("changed %s %s", kind(s.View), name.Text)
+	if secret, ok := errors.AsType[*syntax.Error](err); ok {
+		return refuse(change, secret.Hint, "%s", secret.Message)
 	}
-	if err := d.check(frontend.ParseSQL(nil, statement), to); err != nil {
-		return placed(s, err)
+	rename, ok := change.Change.(*syntax.Rename)
+	if !ok || rename.Column != nil || rename.To.Text == name {
+		d.put(s, s.Object(), next.String())
+		d.say("changed %s %s", s.Kind, name)
+		return nil
 	}
-	d.put(to, statement, s.View)
+	to := rename.To.Text
+	if other := d.current(tableNamed(to)); other.Statement != "" {
+		return refuse(change, "drop the existing object first", "%s %s already exists", kindOf(other), to)
+	}
+	d.noteRename(name, to)
+	d.put(s, s.Object(), "")
+	d.put(s, tableNamed(to), next.String())
+	d.say("renamed %s %s to %s", s.Kind, name, to)
 	return nil
 }
 
-// check rejects a statement that defines a table or view which cannot be read or written.
-func (d *drafts) check(script *frontend.Script, name string) error {
-	return d.service.options.Check(d.ctx, d.namespace, script.Append(";\nDESCRIBE `"+strings.ReplaceAll(name, "`", "``")+"`"), func(name string) (string, bool) {
-		if c := d.changed[name]; c != nil {
-			return c.Statement, true
+// noteRename makes the dependents of a table follow it to its new name, unless the script itself has created it.
+func (d *drafts) noteRename(from, to string) {
+	for original, current := range d.renames {
+		if current == from {
+			d.renames[original] = to
+			return
 		}
-		return "", false
-	})
-}
-
-// placed attributes a table's errors after a change to the position of that change.
-func placed(at syntax.Node, err error) error {
-	var bad *pipelines.ProblemsError
-	if !errors.As(err, &bad) {
-		return err
 	}
-	return refuse(at, bad.Problems[0].Hint, "after this change: %s", bad.Problems[0].Message)
+	if _, existed := d.state.Table(d.Namespace, from); existed && d.renames[from] == "" {
+		d.renames[from] = to
+	}
 }

@@ -113,7 +113,8 @@ func TestTablesPersist(t *testing.T) {
 	u.wants("ALTER TABLE orders ADD id INT", "table orders already has a column named id", "use MODIFY")
 	u.wants("ALTER TABLE orders SET ('formt' = 'json')", "after this change:", "formt")
 	u.wants("ALTER TABLE orders RESET ('topc')", "table orders has no option 'topc'", "topic")
-	u.wants("ALTER TABLE orders RENAME TO sales", "renamed table orders to sales", "view dear would become invalid: unknown table orders")
+	u.wants("ALTER TABLE orders RENAME TO sales", "renamed table orders to sales", "updated view dear")
+	u.wants("SELECT id FROM dear", "id\n2\n1 row")
 	u.wants("ALTER VIEW dear AS SELECT id FROM sales", "changed view dear")
 	u.wants("SELECT * FROM dear ORDER BY id", "1\n2")
 	u.wants("CREATE TABLE more (n INT) LIKE sales", "created table more")
@@ -180,14 +181,13 @@ func TestTheExampleMatchesItsDocumentation(t *testing.T) {
 		}
 	}
 	until("Oslo 25.0000")
-	u.wants("ALTER TABLE orders MODIFY tax AS price * 0.2", "changed table orders")
+	u.wants("ALTER TABLE orders MODIFY tax AS price * 0.2", "changed table orders", "rebuilt pipeline taxes")
 	u.wants("SELECT * FROM taxes", "Oslo 20.000")
-	until("Oslo 25.0000")
+	u.wants("SELECT * FROM taxes_now", "Oslo 20.000")
 	u.wants("CREATE TABLE taxes_now (a INT) WITH ('connector' = 'blackhole')", "pipeline taxes already has a materialized view named taxes_now")
 }
 
-// A pipeline keeps the table definitions that it was planned with until it is applied again.
-func TestAPipelineKeepsTheTablesThatItWasPlannedWith(t *testing.T) {
+func TestAPipelineFollowsItsTables(t *testing.T) {
 	u, s := start(t, t.TempDir())
 	defer func() {
 		if err := s.Close(); err != nil {
@@ -223,18 +223,17 @@ func TestAPipelineKeepsTheTablesThatItWasPlannedWith(t *testing.T) {
 		t.Errorf("its text does not say all: %s", was)
 	}
 	u.weir("topic", "create", "sold_too")
-	u.wants("ALTER TABLE orders SET ('topic' = 'sold_too')", "changed table orders")
-	if got := u.weir("pipeline", "rescale", "copy", "--parallelism", "2"); !strings.Contains(got, "revision 2") || status() != was {
-		t.Errorf("a rescale changed more than the width: %s", got)
+	u.wants("ALTER TABLE orders SET ('topic' = 'sold_too')", "would break pipeline copy (the records of topic out would be replaced")
+	u.wants("ALTER VIEW cities AS SELECT UPPER(city) AS city FROM orders", "changed view cities", "updated pipeline copy")
+	if was = status(); !strings.Contains(was, "UPPER") {
+		t.Errorf("the pipeline has not followed: %s", was)
 	}
-	if got := u.weir("pipeline", "diff", file); !strings.Contains(got, "topic default/sold_too") {
-		t.Errorf("the difference does not name the other topic: %s", got)
+	if got := u.weir("pipeline", "diff", file); !strings.Contains(got, "would not change") {
+		t.Errorf("its file differs: %s", got)
 	}
-	u.wants("DROP TABLE orders", "view cities would become invalid")
-	if got := u.weir("pipeline", "apply", file); !strings.Contains(got, "persistent view cities: unknown table orders") {
-		t.Errorf("it is applied without its table: %s", got)
-	}
+	u.wants("DROP TABLE orders", "would break view cities", "add CASCADE")
+	u.wants("DROP TABLE orders CASCADE", "stopped pipeline copy\ndropped view cities\ndropped table orders")
 	if status() != was {
-		t.Error("the pipeline is another one without its doing")
+		t.Error("the script of the stopped pipeline has changed")
 	}
 }

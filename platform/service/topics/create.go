@@ -38,8 +38,11 @@ func message(t *catalog.Topic) *weirv1.Topic {
 	}
 }
 
-// Create makes a topic: its entry, then its stream.
-func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*weirv1.CreateTopicResponse, error) {
+// Entry validates a request, and returns the command that enters its topic into the catalog.
+func Entry(r *weirv1.CreateTopicRequest) (*catalog.CreateTopic, error) {
+	if err := jetstream.CheckName(r.GetName()); err != nil {
+		return nil, problem.Refuse(catalog.ErrInvalid, "%w", err)
+	}
 	layout, ok := layouts[r.GetLayout()]
 	switch {
 	case !ok:
@@ -67,11 +70,19 @@ func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*we
 		c.Streams = int(r.GetStreams())
 	}
 	var err error
-	if c.Tiering, err = requestedTiering(&catalog.Topic{Name: c.Name, Partitions: partitions, Streams: c.Streams}, r.GetTiering()); err != nil {
+	c.Stream = jetstream.StreamName(c.Namespace, c.Name)
+	c.Tiering, err = requestedTiering(&catalog.Topic{Name: c.Name, Partitions: partitions, Streams: c.Streams}, r.GetTiering())
+	return &c, err
+}
+
+// Create makes a topic: its entry, then its stream.
+func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*weirv1.CreateTopicResponse, error) {
+	c, err := Entry(r)
+	if err != nil {
 		return nil, err
 	}
-	warnings := append(s.existingRecords(ctx, &c), s.tieringWarnings(c.Tiering)...)
-	t, err := s.create(ctx, c)
+	warnings := append(s.existingRecords(ctx, c), s.tieringWarnings(c.Tiering)...)
+	t, err := s.create(ctx, *c)
 	if err != nil {
 		return nil, err
 	}

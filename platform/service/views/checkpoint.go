@@ -91,7 +91,7 @@ func (s *Service) readCheckpoint(ctx context.Context, p *catalog.Pipeline, other
 		c.stamps[v.Name] = stamp(c.views[v.Name], c.manifest)
 	}
 	for _, in := range uses.ViewReads {
-		if !in.Aligned {
+		if !follows(p, &in) {
 			continue
 		}
 		positions, _, err := s.positionsIn(ctx, c.manifest, in.Operator)

@@ -120,8 +120,12 @@ func (d *dependent) advance(ctx context.Context) error {
 // observe follows redefinitions, and returns the last checkpoints of the pipelines that the dependent relies on.
 func (d *dependent) observe(ctx context.Context) (cut, error) {
 	var owners []*catalog.Pipeline
+	var changeSet uint64
+	if p, _ := d.options.Node.View().Pipeline(d.uid); !d.held() { // a held stream replays the input of the original
+		changeSet = changeSetOf(p)
+	}
 	for _, t := range d.tables {
-		p, err := d.owner(ctx, name{d.namespace, t.view})
+		p, err := d.ownerFor(ctx, changeSet, name{d.namespace, t.view})
 		if err != nil {
 			return nil, err
 		}
@@ -154,7 +158,7 @@ func (d *dependent) observe(ctx context.Context) (cut, error) {
 func (d *dependent) awaitNewInputs(ctx context.Context) (ready bool, err error) {
 	var added []*catalog.Pipeline
 	for _, t := range d.tables {
-		if t.bound == nil && t.at.Stamp == "" {
+		if t.bound == nil && t.at.Stamp == "" && changeSetOf(t.owner) == 0 { // a member starts after the members that it reads
 			added = append(added, t.owner)
 		}
 	}

@@ -51,9 +51,9 @@ func (s *Service) resolve(ctx context.Context, inputs []*catalog.Pipeline) (*top
 		}
 		var edges []string
 		for _, in := range uses.ViewReads {
-			upstream, err := s.owner(ctx, name{p.Namespace, in.View})
+			upstream, err := s.ownerFor(ctx, changeSetOf(p), name{p.Namespace, in.View})
 			switch {
-			case !in.Aligned || errors.Is(err, catalog.ErrNotFound):
+			case !follows(p, &in) || errors.Is(err, catalog.ErrNotFound):
 				continue
 			case err != nil:
 				return nil, err

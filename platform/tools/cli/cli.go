@@ -71,18 +71,19 @@ func Main(ctx context.Context, args []string, env Env) int {
 	if err == nil {
 		return ExitOK
 	}
-	var told *failure
-	if ctx.Err() != nil && !errors.As(err, &told) {
-		return ExitInterrupted
-	}
-	var file *FileError
-	if errors.As(err, &file) && !errors.As(err, &told) {
+	if file, ok := errors.AsType[*FileError](err); ok && ctx.Err() == nil && !isFailure(err) {
 		text, _ := os.ReadFile(file.File) // without the text the problems are shown without their lines
 		a.printProblems(file.File, asUTF8(text), file.Problems, refusal)
-		return ExitRefused
+		err = said(ExitRefused)
+	} else if ctx.Err() != nil && !isFailure(err) {
+		err = said(ExitInterrupted)
 	}
 	f := explain(err)
-	f.print(env.Stderr, a.colours(env.ErrTerminal))
+	if a.errorFormat == formatJSON {
+		a.printErrorJSON(f)
+	} else {
+		f.print(env.Stderr, a.colours(env.ErrTerminal))
+	}
 	return f.exit
 }
 
@@ -98,6 +99,9 @@ type app struct {
 	before    int    // lines that a shell puts in front of what was written
 	sqlFile   string // the file of weir sql -f
 	sqlAfter  string // the value of weir sql --after
+
+	errorFormat outputFormat
+	problems    []fileProblem // those that printProblems has left to printErrorJSON
 
 	sqlExpanded    bool // the shell's \x
 	escapeFormulas bool // weir sql --escape-formulas
@@ -155,6 +159,8 @@ default is ` + DefaultServer + `.`,
 	flags.StringVar(&a.tls.Key, "tls-key", a.env.Getenv("WEIR_TLS_KEY"), "PEM file of the client certificate's private key (or WEIR_TLS_KEY)")
 	must(root.RegisterFlagCompletionFunc("namespace", a.completeFlag(namespaceNames)))
 	flags.BoolVar(&a.noColor, "no-color", false, "disable colored output (or NO_COLOR)")
+	a.errorFormat = outputFormat(orDefault(a.env.Getenv("WEIR_ERROR_FORMAT"), "text"))
+	flags.Var(&formatFlag{&a.errorFormat, []string{"text", string(formatJSON)}}, "error-format", "format of errors: text or json (or WEIR_ERROR_FORMAT)")
 	flags.BoolVarP(&a.quiet, "quiet", "q", false, "print only results and errors, without progress or confirmations")
 
 	root.AddGroup(
@@ -169,7 +175,7 @@ default is ` + DefaultServer + `.`,
 		commands []*cobra.Command
 	}{
 		{groupRun, []*cobra.Command{a.demoCommand(), a.serverCommand(), a.workerCommand(), a.clusterCommand(), a.devCommand(), a.runCommand(), a.testCommand(), a.sqlCommand(), a.initCommand(), a.runtimeCommand(), a.benchCommand()}},
-		{groupManage, []*cobra.Command{a.topicCommand(), a.moduleCommand(), a.pipelineCommand(), a.checkpointCommand(), a.savepointCommand(), a.backupCommand(), a.upgradeCommand(), a.stateCommand(), a.functionCommand(), a.statefunCommand(), a.deadLetterCommand(), a.namespaceCommand(), a.tokenCommand(), a.loginCommand(), a.logoutCommand(), a.secretCommand(), a.controllerCommand(), a.storeCommand(), a.kubernetesCommand(), a.connectorCommand()}},
+		{groupManage, []*cobra.Command{a.diffCommand(), a.applyCommand(), a.rollbackCommand(), a.changeSetCommand(), a.topicCommand(), a.moduleCommand(), a.pipelineCommand(), a.checkpointCommand(), a.savepointCommand(), a.backupCommand(), a.upgradeCommand(), a.stateCommand(), a.functionCommand(), a.statefunCommand(), a.deadLetterCommand(), a.namespaceCommand(), a.tokenCommand(), a.loginCommand(), a.logoutCommand(), a.secretCommand(), a.controllerCommand(), a.storeCommand(), a.kubernetesCommand(), a.connectorCommand()}},
 		{groupLook, []*cobra.Command{a.whyCommand(), a.debugCommand(), a.usageCommand(), a.auditCommand(), a.doctorCommand(), a.versionCommand()}},
 	} {
 		for _, c := range group.commands {

@@ -50,6 +50,7 @@ type clients struct {
 	connectors weirv1connect.ConnectorServiceClient
 	verifier   weirv1connect.VerifyServiceClient
 	shadows    weirv1connect.ShadowServiceClient
+	changeSets weirv1connect.ChangeSetServiceClient
 }
 
 // connect makes the clients; nothing is dialled yet.
@@ -101,6 +102,7 @@ func (a *app) connect() (*clients, error) {
 		connectors: weirv1connect.NewConnectorServiceClient(httpc, base, opts...),
 		verifier:   weirv1connect.NewVerifyServiceClient(httpc, base, opts...),
 		shadows:    weirv1connect.NewShadowServiceClient(httpc, base, opts...),
+		changeSets: weirv1connect.NewChangeSetServiceClient(httpc, base, opts...),
 	}, nil
 }
 

@@ -27,12 +27,16 @@ func pipelineOf(dir string) string {
 
 func (a *app) devCommand() *cobra.Command {
 	o := DevOptions{Log: a.env.Stderr}
+	var environment string
 	cmd := &cobra.Command{
 		Use:   "dev [DIR]",
 		Short: "Run a project on a temporary server and reload it on every change",
 		Long: `Start a temporary server, build and push the project's module, create missing topics
 and apply the pipeline. Whenever a file changes, rebuild and reapply the pipeline,
 preserving its state. If a build fails, the current revision keeps running.
+
+If weir-project.yaml lists other files, the whole project is deployed to the default
+namespace, as by weir apply with all losses accepted.
 
 Output records go to standard output. Function logs and status messages go to standard
 error: "ready" means that the pipeline is running, and the "try" line that follows
@@ -47,15 +51,7 @@ Press Ctrl-C to stop the server and delete its data.`,
 			if a.env.Local.RunDev == nil {
 				return errNotBuiltIn(cmd)
 			}
-			dir, err := projectDir(args, o.Pipeline)
-			if err != nil {
-				return err
-			}
-			o.Dir = dir
-			if o.Pipeline == "" {
-				o.Pipeline = pipelineOf(dir)
-			}
-			if err := a.ensureRuntimes(cmd.Context(), o.Pipeline); err != nil {
+			if err := a.devTarget(cmd.Context(), &o, args, environment); err != nil {
 				return err
 			}
 			a.devEvents(&o)
@@ -64,6 +60,7 @@ Press Ctrl-C to stop the server and delete its data.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Pipeline, "pipeline", "", "pipeline file (default: DIR/"+pipelineFile+" or DIR/"+pipelineQuery+")")
+	a.environmentFlag(cmd, &environment)
 	f.StringVar(&o.Build, "build", "", "command that builds the module (default: detected from the project)")
 	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "listen address of the API; port 0 selects a free port")
 	f.StringArrayVar(&o.Topics, "topic", nil, "publish FILE to topic NAME at startup and whenever the file grows (NAME=FILE); can be repeated")
@@ -111,7 +108,9 @@ func projectDir(args []string, pipeline string) (string, error) {
 	if pipeline != "" {
 		return dir, nil
 	}
-	if _, err := os.Stat(pipelineOf(dir)); err != nil {
+	if _, err := os.Stat(pipelineOf(dir)); err != nil && isProject(dir) {
+		return "", fail(ExitNotFound, fmt.Errorf("no tests in %s", filepath.Join(dir, projectTests)), "add a YAML file there; see weir test --help")
+	} else if err != nil {
 		return "", fail(ExitNotFound, fmt.Errorf("%s not found in %s", pipelineFile, dir),
 			"specify another directory, select a file with --pipeline, or create a project with: weir init --lang go DIR")
 	}

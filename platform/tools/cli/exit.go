@@ -34,10 +34,17 @@ func exitCodesTopic() *cobra.Command {
     6   unreachable: cannot connect to the server
     7   denied: the token is missing or lacks permission, or a certificate is not
         trusted
-    8   differs: weir pipeline diff --exit-code, weir pipeline shadow or
-        weir pipeline verify found differences
+    8   differs: weir diff --exit-code, weir pipeline diff --exit-code,
+        weir pipeline shadow or weir pipeline verify found differences
     9   inconclusive: weir pipeline verify could not prove a result equal or
         different
-  130   interrupted: canceled with Ctrl-C or at a confirmation prompt`,
+  130   interrupted: canceled with Ctrl-C or at a confirmation prompt
+
+With --error-format json, the last line of standard error describes the error:
+
+  {"error":{"code":"not_found","exit_code":3,"message":"…","hint":"…","problems":[]}}
+
+Each problem has the fields file, line, column, message and hint. The message is empty
+if standard output contains the details, as for a failed test.`,
 	}
 }

@@ -19,19 +19,23 @@ import (
 
 func (a *app) initCommand() *cobra.Command {
 	lang, kind := scaffold.Languages[0], scaffold.Templates[0]
+	languages := append([]string{scaffold.SQL}, scaffold.Languages...)
 	cmd := &cobra.Command{
 		Use:   "init DIR",
 		Short: "Create a project from a template",
-		Long: `Create a project in a new or empty directory. The project contains a module with one
-function, a pipeline, a test case and a copy of the SDK, which is embedded in the weir
-binary. Run weir test in the directory to build and test it.
+		Long: `Create a project in a new or empty directory. It contains a manifest, a pipeline, a test,
+a GitHub Actions workflow and AGENTS.md. Run weir test in the directory to test it.
+
+With --lang sql, the project contains only SQL. With another language, it also contains
+a module with one function, and a copy of the SDK, which is embedded in the weir binary:
 
   --template map        stateless function: one output row per input row
   --template keyed      keyed state: a count per user (the default)
   --template timer      keyed state and an event-time timer: sessions per user
   --template function   stateful functions that exchange immediate and delayed messages
   --template scalar     scalar function (UDF) and a SQL query that calls it`,
-		Example: `  weir init --lang go clicks
+		Example: `  weir init --lang sql revenue
+  weir init --lang go clicks
   weir init --lang python clicks
   weir init --lang typescript clicks
   weir init --lang rust clicks
@@ -39,11 +43,16 @@ binary. Run weir test in the directory to build and test it.
   weir init --lang c --template timer sessions`,
 		Args: names("DIR"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !slices.Contains(scaffold.Languages, lang) {
-				return usageError(fmt.Errorf("unknown language %q", lang), "supported languages: %s (for Kotlin, start from java)", strings.Join(scaffold.Languages, ", "))
+			if !slices.Contains(languages, lang) {
+				return usageError(fmt.Errorf("unknown language %q", lang), "supported languages: %s (for Kotlin, start from java)", strings.Join(languages, ", "))
 			}
 			if !slices.Contains(scaffold.Templates, kind) {
 				return usageError(fmt.Errorf("unknown template %q", kind), "available templates: %s", strings.Join(scaffold.Templates, ", "))
+			}
+			if lang == scaffold.SQL && cmd.Flags().Changed("template") {
+				return usageError(errors.New("a SQL project has no templates"), "remove --template, or choose another language")
+			} else if lang == scaffold.SQL {
+				kind = "view"
 			}
 			name, err := a.initProject(args[0], lang, kind)
 			if err != nil {
@@ -57,9 +66,9 @@ binary. Run weir test in the directory to build and test it.
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&lang, "lang", lang, strings.Join(scaffold.Languages, ", "))
+	f.StringVar(&lang, "lang", lang, strings.Join(languages, ", "))
 	f.StringVar(&kind, "template", kind, strings.Join(scaffold.Templates, ", "))
-	must(cmd.RegisterFlagCompletionFunc("lang", cobra.FixedCompletions(scaffold.Languages, cobra.ShellCompDirectiveNoFileComp)))
+	must(cmd.RegisterFlagCompletionFunc("lang", cobra.FixedCompletions(languages, cobra.ShellCompDirectiveNoFileComp)))
 	must(cmd.RegisterFlagCompletionFunc("template", cobra.FixedCompletions(scaffold.Templates, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
@@ -91,6 +100,9 @@ func (a *app) initProject(dir, lang, kind string) (name string, err error) {
 		if err := writeFile(filepath.Join(dir, filepath.FromSlash(f.Path)), f.Data, f.Mode); err != nil {
 			return "", err
 		}
+	}
+	if lang == scaffold.SQL {
+		return name, nil
 	}
 	sdk, err := sdkbundle.Files(lang)
 	if err != nil {

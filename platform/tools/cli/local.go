@@ -22,6 +22,8 @@ type Local struct {
 	RunDev     func(ctx context.Context, o DevOptions) error
 	RunBounded func(ctx context.Context, o RunOptions) error
 	RunTest    func(ctx context.Context, o TestOptions) error
+	// OpenProject plans the pipelines of a project for its tests.
+	OpenProject func(ctx context.Context, o ProjectTestOptions) (ProjectTester, error)
 	// Replay makes recorded calls again by a module's file.
 	Replay func(ctx context.Context, file, module string, tell func(Replayed)) error
 	// Declared gives the pipeline that a module declares for itself.
@@ -176,6 +178,8 @@ type DevOptions struct {
 	Build    string // a command that builds the module; empty: found out
 	Listen   string
 	Topics   []string // input topics to feed: NAME=FILE
+	// Deploy, if set, applies a whole project to the server at a URL. Pipeline is then empty.
+	Deploy func(ctx context.Context, url string) (DevProject, error)
 	// Say, Output and Guest may be called by several goroutines.
 	// Say takes what happens, in order: builds, applied revisions, errors.
 	Say func(DevEvent)

@@ -37,7 +37,11 @@ func (a *app) buildChanged(ctx context.Context, file string) error {
 	if err != nil {
 		return fmt.Errorf("read pipeline: %w", err)
 	}
-	for _, path := range modulePaths(file, frontend.Parse(nil, text)) {
+	return a.buildModules(ctx, modulePaths(file, frontend.Parse(nil, text)))
+}
+
+func (a *app) buildModules(ctx context.Context, paths []string) error {
+	for _, path := range paths {
 		m := modulebuild.Find(path)
 		if !m.Buildable() {
 			continue

@@ -131,42 +131,52 @@ func (a *app) localModules(ctx context.Context, c *clients, file string, text []
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 			continue // apply would use the version on the server
 		}
-		name := planner.ModuleName(path)
-		if p := processes[name]; p != nil {
-			module, models, err := readModule(ctx, path, p)
-			if err != nil {
-				return nil, fail(ExitRefused, err, "fix the module and try again")
-			}
-			digest, err := modulefile.DigestOf(module, models)
-			if err != nil {
-				return nil, fail(ExitRefused, err, "fix the module and try again")
-			}
-			modules = append(modules, &weirv1.LocalModule{Name: name, Digest: digest, ManifestJson: string(module)})
-			continue
-		}
-		if m := modulebuild.Find(path); m.Buildable() && m.State() == modulebuild.Changed {
-			a.caution(path+" is older than its source", "rebuild the module to include the latest changes")
-		}
-		if err := a.ensureRuntime(ctx, path); err != nil {
+		m, err := a.localModule(ctx, c, path, processes[planner.ModuleName(path)])
+		if err != nil {
 			return nil, err
 		}
-		digest, err := modulefile.Digest(path)
-		if err != nil {
-			return nil, fmt.Errorf("read module: %w", err)
+		if m != nil {
+			modules = append(modules, m)
 		}
-		if a.latestDigest(ctx, c, name) == digest {
-			continue
-		}
-		if a.env.Local.Manifest == nil {
-			return nil, fmt.Errorf("this build of weir cannot inspect module %s locally; push the module to the server first", path)
-		}
-		described, err := a.env.Local.Manifest(ctx, path)
+	}
+	return modules, nil
+}
+
+// localModule describes a module file. It returns nil if that is the server's latest version.
+func (a *app) localModule(ctx context.Context, c *clients, path string, process *manifest.Process) (*weirv1.LocalModule, error) {
+	name := planner.ModuleName(path)
+	if process != nil {
+		module, models, err := readModule(ctx, path, process)
 		if err != nil {
 			return nil, fail(ExitRefused, err, "fix the module and try again")
 		}
-		modules = append(modules, &weirv1.LocalModule{Name: name, Digest: digest, ManifestJson: string(described)})
+		digest, err := modulefile.DigestOf(module, models)
+		if err != nil {
+			return nil, fail(ExitRefused, err, "fix the module and try again")
+		}
+		return &weirv1.LocalModule{Name: name, Digest: digest, ManifestJson: string(module)}, nil
 	}
-	return modules, nil
+	if m := modulebuild.Find(path); m.Buildable() && m.State() == modulebuild.Changed {
+		a.caution(path+" is older than its source", "rebuild the module to include the latest changes")
+	}
+	if err := a.ensureRuntime(ctx, path); err != nil {
+		return nil, err
+	}
+	digest, err := modulefile.Digest(path)
+	if err != nil {
+		return nil, fmt.Errorf("read module: %w", err)
+	}
+	if a.latestDigest(ctx, c, name) == digest {
+		return nil, nil
+	}
+	if a.env.Local.Manifest == nil {
+		return nil, fmt.Errorf("this build of weir cannot inspect module %s locally; push the module to the server first", path)
+	}
+	described, err := a.env.Local.Manifest(ctx, path)
+	if err != nil {
+		return nil, fail(ExitRefused, err, "fix the module and try again")
+	}
+	return &weirv1.LocalModule{Name: name, Digest: digest, ManifestJson: string(described)}, nil
 }
 
 // readModule reads a module for the sandbox, or for a process if that is not nil.

@@ -42,6 +42,12 @@ func (e *FileError) Error() string {
 // printProblems shows each problem as FILE:LINE:COLUMN with the line it stands
 // in and a mark below the place.
 func (a *app) printProblems(path string, text []byte, problems []*weirv1.Problem, g gravity) {
+	if a.errorFormat == formatJSON && g == refusal {
+		for _, p := range problems {
+			a.problems = append(a.problems, fileProblem{path, p.GetLine(), p.GetColumn(), p.GetMessage(), p.GetHint()})
+		}
+		return
+	}
 	p := paint(a.colours(a.env.ErrTerminal))
 	lines := strings.Split(string(text), "\n")
 	for _, pr := range problems {

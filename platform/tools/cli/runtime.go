@@ -102,7 +102,10 @@ func (a *app) ensureRuntimes(ctx context.Context, pipeline string) error {
 	if info, err := os.Stat(pipeline); err == nil && info.Mode().IsRegular() { // a pipe can be read only once
 		text, _ = a.readPipeline(ctx, pipeline) // the caller reports an unreadable file
 	}
-	script := frontend.Parse(nil, text)
+	return a.ensureRuntimesOf(ctx, pipeline, frontend.Parse(nil, text))
+}
+
+func (a *app) ensureRuntimesOf(ctx context.Context, pipeline string, script *frontend.Script) error {
 	processes := script.Processes()
 	for _, module := range modulePaths(pipeline, script) {
 		if processes[planner.ModuleName(module)] != nil {

@@ -25,15 +25,27 @@ const (
 func (a *app) testCommand() *cobra.Command {
 	var (
 		pattern, pipeline string
+		environment       string
 		update, asIs      bool
 		o                 outputFormat
 	)
 	cmd := &cobra.Command{
 		Use:   "test [DIR]",
-		Short: "Test a project's pipeline against golden files",
-		Long: `Run the project's pipeline on each test case in DIR/testdata and compare its output
-with the expected output. The pipeline runs in this process with the real module and a
-virtual clock. The exit code is 4 if any case fails.
+		Short: "Test a project without a server",
+		Long: `Run the tests of a project in this process, with its real modules and a virtual clock.
+The exit code is 4 if any test fails.
+
+Each file in DIR/tests runs all pipelines of weir-project.yaml together. It lists steps
+with rows for topics and external tables, and the expected rows of views and sinks:
+
+  steps:
+    - insert:
+        orders: [{id: 1, city: Oslo, amount: 10}]
+      expect:
+        revenue: [{city: Oslo, total: 10}]
+
+Each test case in DIR/testdata runs one pipeline, and compares its output with a golden
+file. The rest of this text describes these cases.
 
 A test case is a directory that contains input.jsonl (optionally gzipped) and
 expected.jsonl. If the pipeline has several sources, either name the source in the
@@ -71,35 +83,75 @@ tool (such as build.sh, go build or make), or with the command last passed to we
 			if err != nil {
 				return usageError(fmt.Errorf("--run %q: %w", pattern, err), "--run takes a regular expression that is matched against case names")
 			}
-			dir, err := projectDir(args, pipeline)
-			if err != nil {
-				return err
-			}
-			if pipeline == "" {
-				pipeline = pipelineOf(dir)
-			}
-			cases, err := findCases(dir, only)
-			if err != nil {
-				return err
-			}
-			if err := a.ensureRuntimes(cmd.Context(), pipeline); err != nil {
-				return err
-			}
-			if !asIs {
-				if err := a.buildChanged(cmd.Context(), pipeline); err != nil {
+			dir, ctx := dirOf(args), cmd.Context()
+			var cases []runnableCase
+			hasTests := pipeline == "" && len(projectTestFiles(dir)) > 0
+			if hasTests {
+				var tester ProjectTester
+				if cases, tester, err = a.projectCases(ctx, dir, environment, only, !asIs); err != nil {
 					return err
 				}
+				defer func() { _ = tester.Close() }() // at worst, a temporary directory remains
 			}
-			return a.runCases(cmd, dir, pipeline, cases, update, o)
+			if !hasTests || hasGoldenCases(dir) {
+				golden, err := a.goldenCases(cmd, dir, pipeline, only, !asIs, update)
+				if err != nil {
+					return err
+				}
+				cases = append(cases, golden...)
+			}
+			if len(cases) == 0 {
+				return fail(ExitNotFound, fmt.Errorf("no test cases in %s", filepath.Join(dir, map[bool]string{true: projectTests, false: casesFolder}[hasTests])),
+					"a test is a YAML file in %s, or a directory in %s that contains %s and %s", projectTests, casesFolder, inputFile, expectedFile)
+			}
+			return a.runCases(cmd, cases, o)
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&pattern, "run", "", "run only the cases whose name matches this regular expression")
 	f.StringVar(&pipeline, "pipeline", "", "pipeline file (default: DIR/"+pipelineFile+" or DIR/"+pipelineQuery+")")
+	a.environmentFlag(cmd, &environment)
 	f.BoolVar(&asIs, "no-build", false, "do not rebuild modules")
 	f.BoolVar(&update, "update", false, "overwrite expected.jsonl with the actual output")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
+}
+
+// runnableCase is a test of either kind.
+type runnableCase struct {
+	name   string
+	golden bool
+	run    func() (diff string, _ error)
+}
+
+func hasGoldenCases(dir string) bool {
+	_, noCases := os.Stat(filepath.Join(dir, casesFolder))
+	_, noPipeline := os.Stat(pipelineOf(dir))
+	return noCases == nil && noPipeline == nil
+}
+
+// goldenCases returns the cases in testdata whose names match.
+func (a *app) goldenCases(cmd *cobra.Command, dir, pipeline string, only *regexp.Regexp, build, update bool) (cases []runnableCase, _ error) {
+	if _, err := projectDir([]string{dir}, pipeline); err != nil {
+		return nil, err
+	}
+	pipeline = orDefault(pipeline, pipelineOf(dir))
+	found, err := findCases(dir, only)
+	if err != nil || len(found) == 0 {
+		return nil, err
+	}
+	if err := a.ensureRuntimes(cmd.Context(), pipeline); err != nil {
+		return nil, err
+	}
+	if build {
+		if err := a.buildChanged(cmd.Context(), pipeline); err != nil {
+			return nil, err
+		}
+	}
+	for _, c := range found {
+		cases = append(cases, runnableCase{c.name, true, func() (string, error) { return a.runCase(cmd, dir, pipeline, c, update) }})
+	}
+	return cases, nil
 }
 
 // testCase is a folder of golden files.
@@ -148,20 +200,17 @@ func findCases(dir string, only *regexp.Regexp) ([]testCase, error) {
 			cases = append(cases, c)
 		}
 	}
-	if len(cases) == 0 {
-		return nil, fail(ExitNotFound, fmt.Errorf("no test cases in %s", root), "a test case is a directory that contains %s and %s", inputFile, expectedFile)
-	}
 	return cases, nil
 }
 
-func (a *app) runCases(cmd *cobra.Command, dir, pipeline string, cases []testCase, update bool, o outputFormat) error {
+func (a *app) runCases(cmd *cobra.Command, cases []runnableCase, o outputFormat) error {
 	p, w := a.out(), a.env.Stdout
 	bad, other := 0, 0 // those with other output than is expected
 	var j []byte
 	for i, c := range cases {
 		start := time.Now()
 		line := a.startProgress(waiting("running case " + c.name))
-		diff, err := a.runCase(cmd, dir, pipeline, c, update)
+		diff, err := c.run()
 		line.end()
 		if cmd.Context().Err() != nil {
 			return cmd.Context().Err()
@@ -170,7 +219,7 @@ func (a *app) runCases(cmd *cobra.Command, dir, pipeline string, cases []testCas
 		if err != nil || diff != "" {
 			bad++
 		}
-		if diff != "" {
+		if diff != "" && c.golden {
 			other++
 		}
 		if o == formatJSON {

@@ -71,14 +71,7 @@ func Test(ctx context.Context, o TestOptions) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, p.close()) }()
-	p.file.Parallelism = 1
-	for i := range p.file.Operators {
-		p.file.Operators[i].Parallelism = 0
-	}
-	for i := range p.file.Sinks {
-		p.file.Sinks[i].Parallelism = 0
-	}
-	plan, err := p.plan(o.Pipeline)
+	plan, err := p.planOneTask(o.Pipeline)
 	if err != nil {
 		return err
 	}
@@ -97,6 +90,18 @@ func Test(ctx context.Context, o TestOptions) (err error) {
 		return err
 	}
 	return t.run()
+}
+
+// planOneTask is like plan with a parallelism of 1.
+func (p *project) planOneTask(path string) (*planner.Plan, error) {
+	p.file.Parallelism = 1
+	for i := range p.file.Operators {
+		p.file.Operators[i].Parallelism = 0
+	}
+	for i := range p.file.Sinks {
+		p.file.Sinks[i].Parallelism = 0
+	}
+	return p.plan(path)
 }
 
 // test is one run of a test.

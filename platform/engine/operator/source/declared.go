@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -20,6 +21,9 @@ type Declared struct {
 	// GuardsJob makes an overflow in them fail the job, as expr.Node.GuardsJob does.
 	GuardsJob bool `json:"guards_job,omitempty"`
 }
+
+// UsesClock reports whether there is a declaration, and its rows use processing time.
+func (d *Declared) UsesClock() bool { return d != nil && d.clocked() }
 
 // clocked reports whether rows use processing time.
 func (d *Declared) clocked() bool { return d.Time.Op == expr.OpCall && d.Time.Name == "PROCTIME" }
@@ -238,4 +242,29 @@ func (c Config) Derive(_ *native.Operator, out *native.Stream) {
 	default:
 		out.ComputedTime = c.Declared.Time
 	}
+}
+
+// AssignTimes sets the declared event times of a batch that is read without this operator, and returns the watermark after it.
+// A row without an event time is an error.
+func (d *Declared) AssignTimes(b *batch.Batch, now int64) (watermark int64, _ error) {
+	compiled, err := newDeclared(d, b.Schema)
+	if err != nil {
+		return 0, err
+	}
+	compiled.program.Load(b, now)
+	at, marks := compiled.program.Value(compiled.time), compiled.program.Value(compiled.mark)
+	if err := compiled.program.Broken(); err != nil {
+		return 0, fmt.Errorf("cannot compute the event time: %w", err)
+	}
+	times, failures, watermark := b.MakeTimes(), compiled.failures(), element.MinTime
+	for n := range b.Len() {
+		row := int32(b.Row(n))
+		if failure, failed := failures[row]; failed || at.Null(row) {
+			return 0, fmt.Errorf("cannot compute the event time: %s", cmp.Or(failure, "it is NULL"))
+		}
+		if times[row] = at.Ints[row]; !marks.Null(row) {
+			watermark = max(watermark, covered(marks.Ints[row]))
+		}
+	}
+	return watermark, nil
 }

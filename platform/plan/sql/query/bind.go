@@ -60,6 +60,12 @@ type Binder struct {
 	bounded      map[string]bool // see isBounded
 	// BoundViews, if set, receives the views that are bound.
 	BoundViews map[*syntax.CreateView]bool
+	// View is the view whose query is being bound. It is nil for any other query.
+	View *syntax.CreateView
+	// Records, if set, keeps the meaning of stored definitions.
+	Records Records
+	root    *syntax.Query                       // the argument of Query
+	uses    map[*syntax.Query]*syntax.ColumnUse // see columnUse
 
 	clockColumns map[string]clockUse // by column ID
 
@@ -108,7 +114,7 @@ func (b *Binder) Query(q *syntax.Query) (*Relation, *syntax.Error) {
 }
 
 func (b *Binder) tryQuery(q *syntax.Query) (r *Relation, err *syntax.Error) {
-	b.postgres, b.read = q.Postgres, map[*syntax.CommonTable]bool{}
+	b.root, b.postgres, b.read = q, q.Postgres, map[*syntax.CommonTable]bool{}
 	defer func() {
 		switch e := recover().(type) {
 		case nil:
@@ -178,7 +184,7 @@ func (b *Binder) zone() string {
 func (b *Binder) binder(s *scope) *scalar.Binder {
 	return &scalar.Binder{
 		Scope: s, Zone: b.zone(), Functions: b.value, Strict: b.Options.Strict, IsBounded: b.isBounded, Warn: b.Options.WarnAboutValue, Meter: b.Options.Meter,
-		Collate: b.collateCall,
+		Collate: b.collateCall, LiteralZone: b.literalZone(),
 	}
 }
 

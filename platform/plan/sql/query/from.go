@@ -23,8 +23,7 @@ func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 		if t.AsOf != nil {
 			fail(t.AsOf, "use this clause only on the right side of a JOIN", "FOR SYSTEM_TIME AS OF is only supported in a temporal or lookup join")
 		}
-		r := b.named(t, outer)
-		return b.renamed(t, r, t.As, t.Columns, t.ShortName(), outer)
+		return b.tableName(t, outer)
 	case *syntax.TableQuery:
 		return b.renamed(t, b.query(t.Query, outer), t.As, t.Columns, "", outer)
 	case *syntax.TableCall:
@@ -97,22 +96,34 @@ func DistinctNames(columns []Column) []Column {
 	return columns
 }
 
-// named resolves a WITH table or a catalog table.
-func (b *Binder) named(t *syntax.TableName, outer *scope) *Relation {
-	name := t.Parts[len(t.Parts)-1]
-	if len(t.Parts) == 1 {
-		for i := len(b.common) - 1; i >= 0; i-- {
-			if c := b.common[i]; c.name == t.ShortName() {
-				if len(t.Options) > 0 {
-					fail(t, "put the hint after the name of a table in the WITH query", "an OPTIONS hint cannot be applied to a WITH query")
-				}
-				if c.recursion != nil {
-					return b.previousIteration(name, c.recursion)
-				}
-				return b.commonTable(&c, outer)
-			}
+// tableName binds a reference to a WITH table, a view or a catalog table.
+func (b *Binder) tableName(t *syntax.TableName, outer *scope) (*Relation, *scope) {
+	r := b.withTable(t, outer)
+	if r == nil {
+		return b.asRecorded(t, b.named(t), outer)
+	}
+	return b.renamed(t, r, t.As, t.Columns, t.ShortName(), outer)
+}
+
+// withTable resolves a WITH table. It returns nil if none has the name.
+func (b *Binder) withTable(t *syntax.TableName, outer *scope) *Relation {
+	for _, c := range slices.Backward(b.common) {
+		switch {
+		case len(t.Parts) > 1 || c.name != t.ShortName():
+		case len(t.Options) > 0:
+			fail(t, "put the hint after the name of a table in the WITH query", "an OPTIONS hint cannot be applied to a WITH query")
+		case c.recursion != nil:
+			return b.previousIteration(t.Parts[0], c.recursion)
+		default:
+			return b.commonTable(&c, outer)
 		}
 	}
+	return nil
+}
+
+// named resolves a view or a catalog table.
+func (b *Binder) named(t *syntax.TableName) *Relation {
+	name := t.Parts[len(t.Parts)-1]
 	if v := b.Views[name.Text]; v != nil && len(t.Options) == 0 {
 		if b.within[v] {
 			fail(name, "", "view %s references itself", name.Text)
@@ -124,6 +135,8 @@ func (b *Binder) named(t *syntax.TableName, outer *scope) *Relation {
 			b.BoundViews[v] = true
 		}
 		defer delete(b.within, v)
+		defer func(outer *syntax.CreateView) { b.View = outer }(b.View)
+		b.View = v
 		return b.commonTable(&commonTable{query: &syntax.CommonTable{Name: name, Columns: v.Columns, Query: v.Query}}, nil)
 	}
 	for _, o := range t.Options {

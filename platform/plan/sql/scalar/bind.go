@@ -28,6 +28,8 @@ type TimeAttributes interface {
 type Binder struct {
 	Scope Scope
 	Zone  string // of the session, such as Europe/Oslo
+	// LiteralZone is the zone in which string literals become instants. If it is empty, Zone applies.
+	LiteralZone string
 	// Before receives every expression first, if it is set. It binds those that require a query, such as aggregates and
 	// subqueries, and returns nil for the others.
 	Before func(e syntax.Expr) (*expr.Node, *syntax.Error)
@@ -208,7 +210,7 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 	if part := shorthands[name]; part != "" && len(args) == 1 {
 		name, args = "EXTRACT", []*expr.Node{expr.Text(part), args[0]}
 	}
-	n, err := b.Coercion(e).Call(name, args...)
+	n, err := b.callFunction(e, name, args...)
 	if err != nil {
 		return nil, b.refusedCall(e, err)
 	}
@@ -342,6 +344,9 @@ func (b *Binder) cast(e *syntax.Cast) (*expr.Node, *syntax.Error) {
 		}
 	}
 	coercion := b.Coercion(e)
+	if b.LiteralZone != "" && isString(value) && to.Kind == sqltype.TimestampLTZ {
+		coercion.Zone = b.LiteralZone
+	}
 	cast := coercion.Cast
 	if e.Try {
 		cast = coercion.TryCast
@@ -381,7 +386,7 @@ func (b *Binder) caseOf(e *syntax.Case) (*expr.Node, *syntax.Error) {
 			return nil, err
 		}
 	}
-	n, err := b.Coercion(e).Call("CASE", append(args, last)...)
+	n, err := b.callFunction(e, "CASE", append(args, last)...)
 	if err != nil {
 		return nil, refuse(e, "", "%v", err)
 	}
@@ -421,7 +426,7 @@ func (b *Binder) in(e *syntax.In) (*expr.Node, *syntax.Error) {
 			any = append(any, equal)
 			continue
 		}
-		equal, problem := b.Coercion(e).Call("=", value, n)
+		equal, problem := b.callFunction(e, "=", value, n)
 		if problem != nil {
 			return nil, refuse(item, "", "%v", problem)
 		}
@@ -441,7 +446,7 @@ func (b *Binder) in(e *syntax.In) (*expr.Node, *syntax.Error) {
 }
 
 func (b *Binder) made(at syntax.Node, name string, args ...*expr.Node) (*expr.Node, *syntax.Error) {
-	n, err := b.Coercion(at).Call(name, args...)
+	n, err := b.callFunction(at, name, args...)
 	if err != nil {
 		return nil, refuse(at, "", "%v", err)
 	}

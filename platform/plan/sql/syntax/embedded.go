@@ -63,11 +63,11 @@ func (s *Source) Translate() (*Translation, *Error) {
 	if err != nil {
 		return nil, err
 	}
-	end, types := len(s.Text), map[int]Type{}
+	end, queryEnd, types := len(s.Text), s.tokens[len(s.tokens)-2].To, map[int]Type{}
 	inspect(parsed.Statement, func(node any) {
 		switch n := node.(type) {
 		case CreateView:
-			end = n.Query.From
+			end, queryEnd = n.To-len(n.Text), n.To // WITH DATA can follow
 		case Insert:
 			end = n.Query.From
 		case Ask:
@@ -85,7 +85,7 @@ func (s *Source) Translate() (*Translation, *Error) {
 	if err != nil || end == len(s.Text) {
 		return &Translation{Text: head}, err
 	}
-	query, quote := s.Text[end:s.tokens[len(s.tokens)-2].To], "$$"
+	query, quote := s.Text[end:queryEnd], "$$"
 	for tag := "q"; strings.Index(query+quote, quote) < len(query); tag += tag {
 		quote = "$" + tag + "$"
 	}

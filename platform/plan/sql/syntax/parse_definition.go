@@ -8,6 +8,20 @@ type Persistent struct {
 	Statement Statement
 }
 
+// Cascading is a CREATE OR REPLACE or ALTER TABLE statement that ends with CASCADE. The span of Statement excludes that keyword.
+type Cascading struct {
+	sentence
+	Statement Statement
+}
+
+// cascading reads the optional keyword after a statement.
+func (p *parser) cascading(s Statement) Statement {
+	if _, isView := s.(*CreateView); isView || !p.eat("CASCADE") { // a view has the keyword before its query
+		return s
+	}
+	return &Cascading{sentence{s.At().to(p.last())}, s}
+}
+
 // CreatePipeline gives a name to a continuous INSERT.
 type CreatePipeline struct {
 	sentence
@@ -67,17 +81,14 @@ func (p *parser) drop(from Span, begin int) Statement {
 		}
 		p.at = begin // it is rejected by the kind of object that it drops
 		return p.other(from)
-	case "TABLE", "VIEW":
+	case "TABLE", "VIEW", "MATERIALIZED VIEW", "PIPELINE":
 		d.Name = p.tablePath("a " + strings.ToLower(d.What))
-	case "MATERIALIZED VIEW", "PIPELINE":
-		d.Name = p.tablePath("a " + strings.ToLower(d.What))
-		d.Cascade = !p.eat("RESTRICT") && p.eat("CASCADE")
 	case "INDEX":
 		d.Name = p.path("an index")
-		_ = p.eat("RESTRICT") || p.eat("CASCADE") // nothing depends on an index
 	default:
 		d.Name = p.path("a " + strings.ToLower(d.What))
 	}
+	d.Cascade = !p.eat("RESTRICT") && p.eat("CASCADE")
 	d.Span = from.to(p.last())
 	return d
 }

@@ -1,6 +1,10 @@
 package syntax
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/weirstream/weir/platform/base/lazyregexp"
+)
 
 // CreateIndex is CREATE INDEX.
 type CreateIndex struct {
@@ -19,7 +23,10 @@ type IndexColumn struct {
 
 // createIndex parses what follows CREATE INDEX.
 func (p *parser) createIndex(from Span) Statement {
-	s := &CreateIndex{IfMissing: p.eat("IF", "NOT", "EXISTS"), Name: p.name("an index")}
+	s := &CreateIndex{IfMissing: p.eat("IF", "NOT", "EXISTS")}
+	if s.IfMissing || !p.is("ON") {
+		s.Name = p.name("an index")
+	}
 	p.expect("ON")
 	s.View = p.path("a materialized view")
 	p.eat("USING", "BTREE")
@@ -29,9 +36,26 @@ func (p *parser) createIndex(from Span) Statement {
 		_ = p.eat("NULLS", "FIRST") || p.eat("NULLS", "LAST") // an index serves both orders
 	}
 	p.expect(")")
-	s.Span = from.to(p.last())
+	if s.Span = from.to(p.last()); s.Name.Text == "" {
+		s.Name = Name{from, s.defaultName()}
+	}
 	return s
 }
+
+// maxDefaultIndexName is PostgreSQL's limit for the length of a name, less the suffix.
+const maxDefaultIndexName = 59
+
+// defaultName returns the name that PostgreSQL gives to an index, with only the characters that Weir allows.
+func (s *CreateIndex) defaultName() string {
+	name := s.View[len(s.View)-1].Text
+	for _, c := range s.Columns {
+		name += "_" + c.Name.Text
+	}
+	name = notInIndexName.ReplaceAllString(name, "_")
+	return name[:min(len(name), maxDefaultIndexName)] + "_idx"
+}
+
+var notInIndexName = lazyregexp.New(`[^\w-]`)
 
 // String returns the statement without IF NOT EXISTS and qualifiers.
 func (s *CreateIndex) String() string {

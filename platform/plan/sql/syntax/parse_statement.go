@@ -40,7 +40,7 @@ func (p *parser) statement() Statement {
 		begin := p.at - 1
 		return p.persistable(func() Statement { return p.drop(from, begin) })
 	case p.eat("ALTER", "TABLE"):
-		return p.alter(from, false)
+		return p.cascading(p.alter(from, false))
 	case p.eat("ALTER", "VIEW"):
 		return p.alter(from, true)
 	case p.is("SHOW") && listed[p.ahead(1).upper], p.is("SHOW") && p.ahead(1).is("USER") && p.ahead(2).is("FUNCTIONS"):
@@ -170,7 +170,11 @@ func (p *parser) option() Option {
 func (p *parser) create(from Span) Statement {
 	begin := p.at - 1
 	replace := p.eat("OR", "REPLACE")
-	return p.persistable(func() Statement { return p.createObject(from, begin, replace) })
+	s := p.persistable(func() Statement { return p.createObject(from, begin, replace) })
+	if replace {
+		return p.cascading(s)
+	}
+	return s
 }
 
 // createObject reads what follows CREATE [OR REPLACE] [PERSISTENT], which starts at the token begin.
@@ -186,18 +190,21 @@ func (p *parser) createObject(from Span, begin int, replace bool) Statement {
 		if p.is("(") {
 			v.Columns = p.names("a column")
 		}
-		if v.Comment = p.comment(); materialized && p.eat("WITH") {
+		if v.Comment = p.comment(); p.eat("WITH") {
 			v.Options = p.options()
 		}
 		if materialized {
 			v.Options = append(v.Options, p.freshness()...)
 			v.Force = replace && p.eat("FORCE")
-			v.Cascade = replace && p.eat("CASCADE")
 		}
+		v.Cascade = replace && p.eat("CASCADE")
 		p.expect("AS")
 		begin := p.here().From
 		v.Query = p.definedQuery()
 		v.Span, v.Text = from.to(p.last()), p.since(begin)
+		if materialized && !p.eat("WITH", "DATA") && p.eat("WITH", "NO", "DATA") {
+			panic(&Error{Span: p.last(), Message: "WITH NO DATA is not supported, because a materialized view is always maintained", Hint: "remove the clause"})
+		}
 		return v
 	case p.eat("TABLE"):
 		t := &CreateTable{Temporary: temporary, Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS")}

@@ -71,6 +71,14 @@ func Reads(s Statement) (names []string) {
 
 // Scans returns the sorted names of the tables that the queries in a node read, without references to WITH tables.
 func Scans(root Node) (names []string) {
+	for _, t := range scannedTables(root) {
+		names = append(names, t.Parts[len(t.Parts)-1].Text)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func scannedTables(root Node) (tables []*TableName) {
 	scopes := map[string][]Span{} // where each WITH table is visible
 	inspect(root, func(node any) {
 		switch n := node.(type) {
@@ -85,10 +93,9 @@ func Scans(root Node) (names []string) {
 		case TableName:
 			name := n.Parts[len(n.Parts)-1]
 			if len(n.Parts) > 1 || !slices.ContainsFunc(scopes[n.ShortName()], func(s Span) bool { return s.From <= name.From && name.From < s.To }) {
-				names = append(names, name.Text)
+				tables = append(tables, &n)
 			}
 		}
 	})
-	slices.Sort(names)
-	return slices.Compact(names)
+	return tables
 }

@@ -69,7 +69,7 @@ type (
 		Cascade      bool // the replacement may break readers
 		Columns      []Name
 		Comment      string
-		Options      []Option // of a materialized view
+		Options      []Option
 		Query        *Query
 		Text         string // the query as it was written
 	}

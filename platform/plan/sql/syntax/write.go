@@ -33,7 +33,7 @@ func (t *CreateTable) String() string {
 	}
 	options := make([]string, len(t.Options))
 	for i, o := range t.Options {
-		options[i] = quotedText(o.Key) + " = " + quotedText(o.Value)
+		options[i] = o.String()
 	}
 	if len(options) > 0 {
 		b.WriteString(" WITH (" + strings.Join(options, ", ") + ")")
@@ -53,7 +53,7 @@ func (v *CreateView) String() string {
 	}
 	var options []string
 	for _, o := range v.Options {
-		options = append(options, quotedText(o.Key)+" = "+quotedText(o.Value))
+		options = append(options, o.String())
 	}
 	clauses := commented(v.Comment)
 	if len(options) > 0 {

@@ -33,6 +33,8 @@ type Catalog struct {
 	Savepoints   []Savepoint `json:"savepoints"`
 	Pipelines    []Pipeline  `json:"pipelines"`
 	Tables       []Table     `json:"tables,omitempty"`
+	// Owners records which objects belong to projects.
+	Owners []catalog.Owner `json:"owners,omitempty"`
 }
 
 // Table is a table or a view of SQL that lasts, as the statement that makes it.

@@ -18,6 +18,13 @@ var completionWait = backoff.Policy{Initial: 20 * time.Millisecond, Max: 250 * t
 // remove deletes a pipeline that has been replaced. It first releases what the copies of its sources hold in external
 // systems, since nothing else refers to them.
 func (s *Service) remove(ctx context.Context, state *catalog.State, replaced *catalog.Pipeline) error {
+	if replaced.Dropped {
+		if err := s.DropFunctionTopics(ctx, replaced.Namespace, replaced.Name); err != nil {
+			return err
+		}
+		_, err := s.Remove(ctx, replaced)
+		return err
+	}
 	next, ok := state.PipelineNamed(replaced.Namespace, strings.TrimSuffix(replaced.Name, Suffix))
 	if ok {
 		if err := s.supersede(ctx, next); err != nil { // the backfill must complete anyway
@@ -47,7 +54,7 @@ func (s *Service) AwaitCompletion(ctx context.Context, namespace, name string) (
 		if !ok {
 			return false, nil
 		}
-		pending, err = s.pending(ctx, p)
+		pending, err = s.HasDifferences(ctx, p)
 		replaced, ok := state.PipelineNamed(namespace, name+Suffix)
 		done := err == nil && !pending && (!ok || !replaced.Succeeded)
 		stuck := (pending || err != nil) && (p.Desired != catalog.DesiredRunning || p.Job.State == catalog.JobFailed)
@@ -57,7 +64,8 @@ func (s *Service) AwaitCompletion(ctx context.Context, namespace, name string) (
 	}
 }
 
-func (s *Service) pending(ctx context.Context, p *catalog.Pipeline) (bool, error) {
+// HasDifferences reports whether the last backfill of a pipeline has yet to correct its sinks.
+func (s *Service) HasDifferences(ctx context.Context, p *catalog.Pipeline) (bool, error) {
 	g, err := s.Graph(ctx, p)
 	if err != nil || len(DifferencesOf(g)) == 0 {
 		return false, err

@@ -33,8 +33,9 @@ const (
 	haltLimit = 2 * time.Minute  // the longest pause of the original
 )
 
-// handOver takes one step of the cutover, and returns what it waits for.
-func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waitsFor string, err error) {
+// handOver takes one step of the cutover, and returns what it waits for. The gate is nil unless the backfill is a member of a
+// change set.
+func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline, g *gate) (waitsFor string, err error) {
 	halted := old.Desired == catalog.DesiredStopped
 	switch {
 	case halted && !pipelines.AtRest(old):
@@ -92,18 +93,24 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waits
 		}
 		return fmt.Sprintf("waiting for pipeline %s to catch up with source %s; the pipeline must be running", old.Name, id), err
 	case !overshot && !halted && (same || s.since(p.Current.Applied) < patience):
-		return "", s.halt(ctx, p, false)
+		if g.passes(Near) {
+			return "", s.halt(ctx, p, false)
+		}
+		if same || s.since(p.Current.Applied) < waitingRound {
+			return "", nil
+		}
+		return "", s.further(ctx, p, next)
 	case !same:
 		return "", s.further(ctx, p, next)
 	case !pipelines.AtRest(p) || p.Job.Unpublished():
-		if p.Desired == catalog.DesiredRunning {
+		if g.passes(Arrived) && p.Desired == catalog.DesiredRunning {
 			if err = s.pause(ctx, p); err == nil {
 				err = failpoint.Hit(failpoint.BackfillPaused)
 			}
 		}
 		return "the backfill is pausing for the cutover", err
 	}
-	return s.exchange(ctx, p, old, final, staging)
+	return s.exchange(ctx, p, old, final, staging, g)
 }
 
 func isOutput(o *jobgraph.Operator) bool { return o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID) }
@@ -195,7 +202,7 @@ func (s *Service) further(ctx context.Context, p *catalog.Pipeline, next *Stagin
 }
 
 // exchange gives the successor the original's name, and sets the rebuilt beginnings of its topics. Neither pipeline is running.
-func (s *Service) exchange(ctx context.Context, p, old *catalog.Pipeline, final, staging *jobgraph.Graph) (waitsFor string, err error) {
+func (s *Service) exchange(ctx context.Context, p, old *catalog.Pipeline, final, staging *jobgraph.Graph, g *gate) (waitsFor string, err error) {
 	c := &catalog.TakeOver{At: s.Now(), UID: p.UID, Checkpoint: p.Job.Last.ID}
 	if old.Job.Last != nil {
 		c.Behind = old.Job.Last.ID
@@ -214,6 +221,10 @@ func (s *Service) exchange(ctx context.Context, p, old *catalog.Pipeline, final,
 		}
 		_, name, _ := strings.Cut(from, "/")
 		c.Topics = append(c.Topics, catalog.Renewal{Topic: t.Name, From: name, After: end})
+	}
+	if g != nil {
+		g.Phase, g.TakeOver = Ready, c
+		return "", nil
 	}
 	if _, err := s.Options.Node.Propose(ctx, c); err != nil {
 		return "", err

@@ -167,6 +167,11 @@ func DifferencesOf(g *jobgraph.Graph) (out []Difference) {
 	return out
 }
 
+// EmitsDifference reports whether Difference.Insert has added the operator with an ID.
+func EmitsDifference(id string) bool {
+	return strings.HasPrefix(id, differencePrefix) || strings.HasPrefix(id, forwardPrefix)
+}
+
 // Fits reports whether the collected rows have the columns of a sink.
 func (d *Difference) Fits(o *jobgraph.Operator) bool {
 	collected, err := schema.Parse(d.schema)

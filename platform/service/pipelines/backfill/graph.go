@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/physical"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -87,7 +88,7 @@ func inputOf(g *jobgraph.Graph, sinkID string) jobgraph.Edge {
 // the regions of the final graph.
 func copyID(region int, id string) string { return copyPrefix + strconv.Itoa(region) + "." + id }
 
-const copyPrefix = "previous."
+const copyPrefix = pipelines.PreviousPrefix
 
 // originalOf is the inverse of copyID. It returns false for an operator that is not a copy.
 func originalOf(id string) (string, bool) {

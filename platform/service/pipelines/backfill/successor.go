@@ -108,12 +108,15 @@ func (s *Service) succeed(ctx context.Context, state *catalog.State, p *catalog.
 		}
 		return "", s.remove(ctx, state, p)
 	}
+	if id := p.Succeeds.ChangeSet; id != 0 { // see Advance
+		return fmt.Sprintf("it switches together with change set %d", id), nil
+	}
 	old, ok := state.Pipeline(p.Succeeds.UID)
 	if !ok {
 		return "the original pipeline was deleted", nil
 	}
 	if !p.Succeeds.Graph.IsZero() {
-		return s.handOver(ctx, p, old)
+		return s.handOver(ctx, p, old, nil)
 	}
 	if p.Shown() != catalog.JobRunning || p.Job.Last == nil {
 		return "the backfill is not running or has no checkpoint yet", nil

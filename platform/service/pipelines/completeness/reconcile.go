@@ -93,7 +93,7 @@ func (s *Service) reconcile(ctx context.Context, uid string, c change) error {
 	if err != nil || c == (change{}) && t.hasCensusOf(p, end) {
 		return err
 	}
-	if replaced, ok := state.PipelineNamed(p.Namespace, p.Name+backfill.Suffix); ok && replaced.Succeeded {
+	if replaced, ok := state.PipelineNamed(p.Namespace, p.Name+backfill.Suffix); ok && replaced.Succeeded && !replaced.Dropped {
 		c.cutover = p.Current.Applied // Supersede may not have run yet
 	}
 	a, start := newAccount(p, old, report.tally), time.Now()

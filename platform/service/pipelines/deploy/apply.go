@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -126,7 +125,7 @@ func (s *Service) Apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 
 // applyScript is Apply for a request whose file parseAndPush has parsed.
 func (s *Service) applyScript(ctx context.Context, r *weirv1.ApplyPipelineRequest, script *frontend.Script) (*weirv1.ApplyPipelineResponse, error) {
-	ctx = context.WithValue(ctx, moduleVersionsKey{}, r.GetModuleVersions())
+	ctx = WithModuleVersions(ctx, r.GetModuleVersions())
 	for {
 		out, err := s.apply(ctx, r, script)
 		if !errors.Is(err, errMoved) {
@@ -158,10 +157,7 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest, scr
 	if err != nil {
 		return nil, err
 	}
-	if d.cascade = r.GetCascade(); d.backfill != nil && len(d.backfill.staleReaders) > 0 && !d.cascade {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot backfill pipeline %s: %s would keep the results of the old records", d.name(), enumerate(d.backfill.staleReaders)),
-			"add --cascade (in SQL, CASCADE before AS), and afterward apply the file of each reader with --backfill")
-	}
+	d.cascade = r.GetCascade()
 	command := &catalog.ApplyPipeline{From: d.start}
 	if r.GetStopped() {
 		command.Desired = catalog.DesiredStopped

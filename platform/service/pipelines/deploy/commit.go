@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -34,45 +35,76 @@ func (s *Service) commit(ctx context.Context, d *decision, c *catalog.ApplyPipel
 	if err != nil {
 		return catalog.Result{}, err
 	}
-	if !views.empty() || d.backfill != nil || d.Messages != "" {
+	copies := d.script.Copies()
+	if !views.empty() || d.backfill != nil || d.Messages != "" || len(copies) > 0 {
 		// Function types and views are unique, so no other pipeline may claim one between the check and the catalog entry.
+		// A change set holds the same lock while it replaces definitions.
 		s.Typing().Lock()
 		defer s.Typing().Unlock()
 		if err := s.namesFree(ctx, s.Catalog(), d.plan); err != nil {
 			return catalog.Result{}, err
 		}
-		if err := s.checkDependencies(ctx, d, &views); err != nil {
-			return catalog.Result{}, err
+		if d.submission.outdated(s.Catalog(), d.namespace, copies) {
+			return catalog.Result{}, errMoved
 		}
 	}
+	changes := slices.Concat(pipelines.ViewObjects(views.before), pipelines.ViewObjects(views.after), []catalog.Object{catalog.ObjectOf(catalog.ObjectPipeline, d.name())})
+	if err := pipelines.CheckChangeSets(s.Catalog(), d.namespace, changes, append(copies, pipelines.ReadObjects(views.reads)...)); err != nil {
+		return catalog.Result{}, fmt.Errorf("cannot change pipeline %s: %w", d.name(), err)
+	}
+	if err := s.checkDependencies(ctx, d, &views); err != nil {
+		return catalog.Result{}, err
+	}
+	s.Naming().Lock()
+	defer s.Naming().Unlock()
+	letters, err := s.prepareCommand(ctx, d, c)
+	if err != nil {
+		return catalog.Result{}, err
+	}
+	result, err := s.enter(ctx, d.plan, append(letters, c))
 	if d.backfill != nil {
-		return s.commitBackfill(ctx, d)
+		return result, err
 	}
-	if c.Name = d.name(); d.functionsReturn() {
-		if err := s.DropFunctionTopics(ctx, d.namespace, c.Name); err != nil {
-			return catalog.Result{}, fmt.Errorf("cannot delete the old function messages of pipeline %s: %w", c.Name, err)
-		}
-	}
-	if d.old != nil {
-		c.Expect = d.old.Current.Number
-	}
-	c.Diverges = s.diverges(ctx, d)
-	result, err := s.enter(ctx, d.plan, d.final, nil, c)
 	return result, s.moved(d.old, err)
 }
 
-// commitBackfill creates the pipeline that succeeds the existing one.
-func (s *Service) commitBackfill(ctx context.Context, d *decision) (_ catalog.Result, err error) {
-	b, final := d.backfill, d.final
-	succeeds := &catalog.Succession{UID: b.old.UID, Spec: b.old.Current.Spec}
+// prepareCommand completes the command of a decision, and stores the objects that it refers to. It returns the command that creates
+// the dead-letter topic, if one has to precede it. The caller holds Naming until the catalog refers to the objects.
+func (s *Service) prepareCommand(ctx context.Context, d *decision, c *catalog.ApplyPipeline) (letters []catalog.Command, err error) {
+	final := d.final
 	var staging *backfill.StagingGraph
-	if b.staged {
-		if final, staging, err = s.stage(ctx, final.Graph, b); err != nil {
-			return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", d.name(), err)
+	switch c.Name = d.name(); {
+	case d.backfill != nil: // the pipeline succeeds the existing one
+		b := d.backfill
+		*c = catalog.ApplyPipeline{Name: c.Name + backfill.Suffix, Succeeds: &catalog.Succession{UID: b.old.UID, Spec: b.old.Current.Spec}}
+		if b.staged {
+			final, staging, err = s.stage(ctx, final.Graph, b)
 		}
-		succeeds.Graph, succeeds.SleepMs = final.digest, d.sleep.Milliseconds()
+	case c.Succeeds != nil: // a change set builds the new pipeline before its switch
+		staging, err = backfill.StageNew(final.Graph)
+	case d.old != nil:
+		if c.Expect = d.old.Current.Number; d.functionsReturn() {
+			err = about("delete the old function messages", s.DropFunctionTopics(ctx, d.namespace, c.Name))
+		}
 	}
-	return s.enter(ctx, d.plan, final, staging, &catalog.ApplyPipeline{Name: d.name() + backfill.Suffix, Succeeds: succeeds, Diverges: s.diverges(ctx, d)})
+	if err != nil {
+		return nil, fmt.Errorf("apply pipeline %s: %w", d.name(), err)
+	}
+	d.sign(ctx, c)
+	c.At, c.Namespace, c.Nonce, c.Revision, c.Diverges = s.Now(), d.namespace, nonce(), d.revision(final), s.diverges(ctx, d)
+	if staging != nil { // it runs until the cutover
+		c.Succeeds.Graph, c.Succeeds.SleepMs = final.digest, d.sleep.Milliseconds()
+		c.Revision.Graph = staging.Digest
+		c.Revision.SleepMs = 0 // a waiting backfill must not be mistaken for an idle pipeline
+	}
+	c.Asleep = s.beginsAsleep(d.plan, c)
+	if entry := s.letterEntry(d.plan); entry != nil {
+		letters = append(letters, entry)
+	}
+	return letters, about("apply pipeline "+c.Name, together( // each waits for several disk syncs
+		func() error { return s.makeTopics(ctx, d.plan, letters == nil) },
+		func() error { return about("store job graph", s.storePlan(ctx, d.plan, final, staging)) },
+	))
 }
 
 // stage creates the topics that replace the beginnings of the rebuilt ones, and returns both job graphs of a backfill.
@@ -115,28 +147,8 @@ func (s *Service) commitParallelism(ctx context.Context, d *decision, c *catalog
 	return s.Options.Node.Propose(ctx, c)
 }
 
-// enter stores the objects of a plan, and records them in the catalog. A backfill runs staging, if it is set, until the
-// cutover.
-func (s *Service) enter(ctx context.Context, p *plan, final storedGraph, staging *backfill.StagingGraph, c *catalog.ApplyPipeline) (catalog.Result, error) {
-	p.sign(ctx, c)
-	c.At, c.Namespace, c.Nonce, c.Revision = s.Now(), p.namespace, nonce(), p.revision(final)
-	if staging != nil {
-		c.Revision.Graph = staging.Digest
-		c.Revision.SleepMs = 0 // a waiting backfill must not be mistaken for an idle pipeline
-	}
-	c.Asleep = s.beginsAsleep(p, c)
-	s.Naming().Lock()
-	defer s.Naming().Unlock()
-	commands := []catalog.Command{c}
-	if letters := s.letterEntry(p); letters != nil {
-		commands = []catalog.Command{letters, c}
-	}
-	if err := together( // each waits for several disk syncs
-		func() error { return s.makeTopics(ctx, p, len(commands) == 1) },
-		func() error { return about("store job graph", s.storePlan(ctx, p, final, staging)) },
-	); err != nil {
-		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
-	}
+// enter proposes the commands of a plan, and returns the result of the last one.
+func (s *Service) enter(ctx context.Context, p *plan, commands []catalog.Command) (catalog.Result, error) {
 	outcomes, err := s.Options.Node.ProposeAll(ctx, commands...)
 	if err != nil {
 		return catalog.Result{}, err
@@ -193,7 +205,8 @@ func (s *Service) describeCommitted(result catalog.Result, verb, name string) (*
 	return s.Describe(state, now), nil
 }
 
-// errMoved reports that autoscaling or a migration has replaced the revision for which a file was being planned.
+// errMoved reports that a file has to be planned again, because autoscaling or a migration has replaced its pipeline's revision,
+// or because a definition that it uses has changed.
 var errMoved = errors.New("was rescaled concurrently")
 
 // moved distinguishes a concurrent rescale from a conflict with another user's revision.

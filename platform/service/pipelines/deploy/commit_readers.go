@@ -57,7 +57,7 @@ func (s *Service) checkDependencies(ctx context.Context, d *decision, c *viewCha
 			broken = append(broken, fmt.Sprintf("pipeline %s (%s)", r.Reader.Name, reason))
 		}
 	}
-	if broken = slices.Compact(broken); len(broken) > 0 && !d.cascade {
+	if broken = append(slices.Compact(broken), pipelines.BrokenViews(state, d.namespace, c.before, c.after)...); len(broken) > 0 && !d.cascade {
 		return problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot change pipeline %s: the change would break %s", d.name(), strings.Join(broken, ", ")),
 			"change or delete the readers first, or add --cascade (in SQL, CASCADE before AS) and change them afterward")
 	}

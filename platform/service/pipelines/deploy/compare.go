@@ -108,8 +108,10 @@ func (p *plan) sameFile() bool {
 // sameDefinition is like sameFile, but also requires the same plan.
 func (p *plan) sameDefinition() bool { return p.sameFile() && !p.recompiled }
 
-// recomputesAll reports whether the user's file is unchanged, so that --backfill applies to all results.
-func (p *plan) recomputesAll() bool { return p.sameScript || p.sameFile() }
+// recomputesAll reports whether a backfill applies to all results, because the user's file is unchanged or a change set asks for it.
+func (p *plan) recomputesAll() bool {
+	return p.sameScript || p.sameFile() || p.intent != nil && p.intent.Rebuild
+}
 
 // diff returns a new description of the comparison for a client.
 func (c *comparison) diff() *weirv1.DiffPipelineResponse {

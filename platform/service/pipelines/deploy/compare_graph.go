@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -19,7 +20,7 @@ func graphLines(from, to *jobgraph.Graph) []string {
 	var lines []string
 	computes := false // the details of generated operators are summarized in one line
 	for _, c := range jobgraph.Diff(twophase.Merge(from), twophase.Merge(to)) {
-		if c.State != "" || follows(to, c.Operator) || follows(from, c.Operator) {
+		if c.State != "" || follows(to, c.Operator) || follows(from, c.Operator) || c.Fate == jobgraph.Dropped && backfill.EmitsDifference(c.Operator) {
 			continue
 		}
 		if isDetail(from, to, c) {

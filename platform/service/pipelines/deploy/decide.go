@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -51,6 +52,10 @@ func (s *Service) decide(ctx context.Context, c *comparison, r *weirv1.ApplyPipe
 		return nil, err
 	}
 	if found = append(found, choice.warnings...); choice.rebuild != nil {
+		if stale := choice.rebuild.staleReaders; len(stale) > 0 && !r.GetCascade() {
+			return nil, problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot backfill pipeline %s: %s would keep the results of the old records", c.name(), enumerate(stale)),
+				"add --cascade (in SQL, CASCADE before AS), and afterward apply the file of each reader with --backfill")
+		}
 		return s.decideBackfill(ctx, choice, found)
 	}
 	start, ofStart, err := s.startFrom(ctx, c.plan, r.GetAllowDuplicates())

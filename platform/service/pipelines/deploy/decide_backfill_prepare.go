@@ -33,7 +33,7 @@ type rebuild struct {
 	failed   failures                  // of the original, if the pipeline has sinks
 	lost     map[string]string         // why a source no longer delivers the records that the original has read, by location
 	renewed  map[string]*catalog.Topic // topics whose contents are replaced, by key
-	unsealed []string                  // IDs of sources; see unsealSources
+	unsealed []string                  // IDs of the sources that can read other rows than the original has
 	warnings warnings
 	// staleReaders describes the pipelines that keep what they have computed from the old records of a renewed topic.
 	staleReaders []string
@@ -126,7 +126,7 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 		return err
 	}
 	b.Sources, b.Topics, b.lost, b.renewed = map[string]string{}, map[string]string{}, map[string]string{}, map[string]*catalog.Topic{}
-	b.Complete, b.staged = !b.acceptsLoss, backfill.UsesEventTime(b.Graph)
+	b.Complete, b.staged = !b.acceptsLoss, backfill.UsesEventTime(b.Graph) || b.intent != nil
 	if slices.ContainsFunc(b.outcomes, func(o outcome) bool { return o.Kind == sink.Kind }) {
 		if b.failed, err = s.failuresOf(ctx, b.old); err != nil {
 			return err
@@ -146,6 +146,9 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 		return err
 	}
 	b.unsealSources()
+	if err := b.releaseViewSources(); err != nil {
+		return err
+	}
 	before := resultsOf(b.oldGraph)
 	for _, o := range b.outcomes {
 		if found := o.dependencies(); len(found) > 0 && o.previous != nil {
@@ -172,6 +175,19 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 		b.warnings.add("resume the pipeline if the backfill waits for it to catch up", "pipeline %s is stopped, and will be running after the backfill", b.old.Name)
 	}
 	return b.prepareAppendOnly()
+}
+
+// releaseViewSources lets a backfill follow its input views freely if its change set also builds one of them, because the original
+// has no position in the new view. All views are released, since they share one consistent log.
+func (b *rebuild) releaseViewSources() error {
+	reads, err := pipelines.ViewReadsOf(b.Graph)
+	if b.intent == nil || !slices.ContainsFunc(reads, func(r pipelines.ViewRead) bool { return b.intent.NewViews[r.View] }) {
+		return err
+	}
+	for _, r := range reads {
+		b.Sources[b.sourceName(r.Operator)], b.unsealed = "", append(b.unsealed, r.Operator)
+	}
+	return nil
 }
 
 // sourceName returns the ID that a source has in a plan without earlier state, which is the name of its table.

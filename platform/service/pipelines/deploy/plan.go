@@ -24,6 +24,7 @@ type planOptions struct {
 	canary      int           // the share of catalog.AllKeys that runs the new code; 0 means all
 	incomplete  []string      // the names of the results that a backfill computes from a part of their input
 	acceptsLoss bool          // the user accepts lost state and stale results
+	intent      *Intent       // nil unless the plan is part of a change set
 }
 
 // plan is the result of the plan stage: a job graph that is adapted to the state that it continues from.

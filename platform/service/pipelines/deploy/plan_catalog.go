@@ -48,6 +48,11 @@ func (w *world) ResetsOffsets() bool { return w.definition.resetsPositions() }
 // moduleVersionsKey is the context key for the module versions of an ApplyPipelineRequest.
 type moduleVersionsKey struct{}
 
+// WithModuleVersions returns a context in which planning uses the given versions of modules, as sha256:HEX by name.
+func WithModuleVersions(ctx context.Context, versions map[string]string) context.Context {
+	return context.WithValue(ctx, moduleVersionsKey{}, versions)
+}
+
 // Module returns the version of a module that name@sha256:<hex> or the request identifies. Otherwise, it returns the
 // version that a retained revision uses, or else the latest one.
 func (w *world) Module(name string) (planner.Module, bool) {

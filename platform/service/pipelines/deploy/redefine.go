@@ -29,7 +29,15 @@ func (s *Service) Matches(ctx context.Context, namespace, text string) (bool, er
 	if err != nil {
 		return false, err
 	}
-	return slices.Equal(p.old.Current.Modules, p.modules) && (c.final.digest == p.old.Current.Graph || len(graphLines(p.oldGraph, p.Graph)) == 0 && len(c.rebuilt()) == 0), nil
+	return c.sameComputation(), nil
+}
+
+// sameComputation reports whether the plan runs the same code and operators as its pipeline, and has the same results.
+func (c *comparison) sameComputation() bool {
+	continues := !slices.ContainsFunc(c.outcomes, func(o outcome) bool {
+		return o.fate != continued || o.startsEmpty || c.watermarkChanges(o.result) || o.changesServer()
+	})
+	return slices.Equal(c.old.Current.Modules, c.modules) && (c.final.digest == c.old.Current.Graph || continues && len(graphLines(c.oldGraph, c.Graph)) == 0)
 }
 
 // Redefine applies a changed script, with a backfill if any result requires one.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/weirstream/weir/platform/plan/frontend"
@@ -23,6 +24,7 @@ type submission struct {
 	origin    string           // the comment that ends the script; see originComment
 	// typed and withTables are the script before and after the definitions of persistent tables were appended.
 	typed, withTables *frontend.Script
+	catalog           *catalog.State // from which those definitions were copied
 
 	replanning
 }
@@ -40,7 +42,7 @@ func (s *Service) complete(ctx context.Context, namespace, savepoint string, scr
 	known := s.worldOf(ctx, topics.Namespace(namespace))
 	meter, done := s.planningMeter(ctx, known.namespace)
 	defer done()
-	in := submission{namespace: namespace, typed: script.WithMeter(meter).Typed(known.Module)}
+	in := submission{namespace: namespace, catalog: known.state, typed: script.WithMeter(meter).Typed(known.Module)}
 	if known.err != nil {
 		return in, known.err
 	}
@@ -70,6 +72,15 @@ func (s *Service) complete(ctx context.Context, namespace, savepoint string, scr
 	in.origin = originComment(in.withTables, inferred)
 	in.script = inferred.Append(in.origin)
 	return in, nil
+}
+
+// outdated reports whether a definition has changed since the script received its copy.
+func (in *submission) outdated(now *catalog.State, namespace string, copies []catalog.Object) bool {
+	return in.catalog != nil && slices.ContainsFunc(copies, func(o catalog.Object) bool {
+		was, existed := in.catalog.DefinitionOf(namespace, o)
+		is, exists := now.DefinitionOf(namespace, o)
+		return existed && (!exists || is.Changed != was.Changed)
+	})
 }
 
 // withViewTables declares the materialized views of other pipelines that a script reads by name.

@@ -33,10 +33,15 @@ const afresh = "\n  to discard the state, rename the state or restart weir dev, 
 // project is an applied pipeline file.
 type project struct {
 	namespace string
-	file      *pipelinespec.Pipeline
+	file      *pipelinespec.Pipeline // nil if a whole project was applied
+	shown     cli.DevProject
 }
 
 func (l *loop) try(ctx context.Context) (project, error) {
+	if l.options.Deploy != nil {
+		shown, err := l.options.Deploy(ctx, l.url)
+		return project{namespace: cli.DefaultNamespace, shown: shown}, err
+	}
 	text, err := os.ReadFile(l.options.Pipeline)
 	if err != nil {
 		return project{}, fmt.Errorf("read pipeline: %w", err)
@@ -87,7 +92,7 @@ func (l *loop) try(ctx context.Context) (project, error) {
 	}
 	l.processes.retire()
 	l.options.Say(cli.DevEvent{Step: cli.DevApplied, Text: applied(r.Msg), Took: time.Since(start)})
-	return project{namespace, file}, nil
+	return project{namespace, file, cli.DevProject{Topics: outputTopics(file), Pipelines: []string{file.Name.Value}}}, nil
 }
 
 // typed is the text with what it leaves out of its functions. For that the modules have to be there.
@@ -206,14 +211,15 @@ func (l *loop) follow(ctx context.Context, p project) {
 	for _, f := range l.feeds {
 		f.namespace = p.namespace
 	}
-	for _, topic := range outputTopics(p.file) {
+	for _, topic := range p.shown.Topics {
 		if topic != "" {
 			l.once("topic "+topic, func() { l.showRecords(ctx, p.namespace, topic) })
 		}
 	}
-	name := p.file.Name.Value
-	l.once("logs "+name, func() { l.showLogs(ctx, p.namespace, name) })
-	l.once("dead letters "+name, func() { l.showDeadLetters(ctx, p.namespace, name) })
+	for _, name := range p.shown.Pipelines {
+		l.once("logs "+name, func() { l.showLogs(ctx, p.namespace, name) })
+		l.once("dead letters "+name, func() { l.showDeadLetters(ctx, p.namespace, name) })
+	}
 }
 
 // once starts what shows something, unless it is shown already.

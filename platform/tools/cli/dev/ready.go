@@ -20,6 +20,10 @@ const maxExampleBytes = 200
 
 // ready waits until the applied pipeline is running, and prints how to send it a record.
 func (l *loop) ready(ctx context.Context, p project) {
+	if p.file == nil {
+		l.options.Say(cli.DevEvent{Step: cli.DevReady, Text: l.url})
+		return
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := l.pipelines.WatchPipeline(ctx, connect.NewRequest(&weirv1.WatchPipelineRequest{Namespace: p.namespace, Name: p.file.Name.Value}))

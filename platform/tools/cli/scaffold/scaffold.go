@@ -14,7 +14,7 @@ import (
 	"unicode"
 )
 
-//go:embed all:map all:keyed all:timer all:function all:scalar all:go all:c all:python all:typescript all:rust all:java
+//go:embed all:map all:keyed all:timer all:function all:scalar all:go all:c all:python all:typescript all:rust all:java all:sql all:project
 var tree embed.FS
 
 // Templates and languages there are, the first being the default.
@@ -22,6 +22,9 @@ var (
 	Templates = []string{"keyed", "map", "timer", "function", "scalar"}
 	Languages = []string{"go", "c", "python", "typescript", "rust", "java"}
 )
+
+// SQL is the language of a project without functions. It has one template and no SDK.
+const SQL = "sql"
 
 // SDKFolder is where a project keeps its copy of the SDK.
 const SDKFolder = "weir-sdk"
@@ -61,7 +64,11 @@ func Files(kind, lang string, p Project) ([]File, error) {
 		}
 	}
 	var files []File
-	for _, dir := range []string{lang, path.Join(kind, "all"), path.Join(kind, lang)} {
+	dirs := []string{"project", lang}
+	if lang != SQL {
+		dirs = append(dirs, path.Join(kind, "all"), path.Join(kind, lang))
+	}
+	for _, dir := range dirs {
 		err := fs.WalkDir(tree, dir, func(name string, d fs.DirEntry, err error) error {
 			if err != nil || d.IsDir() {
 				return err
@@ -109,8 +116,8 @@ func render(dir, name string, p Project) (File, error) {
 	if strings.HasSuffix(f.Path, ".sh") {
 		f.Mode = 0o755
 	}
-	if base, ok := strings.CutPrefix(path.Base(f.Path), "dot-"); ok { // embed leaves names with a dot out of a folder
-		f.Path = path.Join(path.Dir(f.Path), "."+base)
+	if rest, ok := strings.CutPrefix(f.Path, "dot-"); ok { // tools would apply a hidden file to this repository
+		f.Path = "." + rest
 	}
 	return f, nil
 }

@@ -1,0 +1,275 @@
+package changesets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/protobuf/proto"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/panics"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/project"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+const (
+	// optimisticAttempts is how often a change set is planned while other deployments continue. Later attempts exclude them.
+	optimisticAttempts = 3
+	maxAttempts        = 6
+	// maxPreparing limits the pipelines whose objects are stored concurrently.
+	maxPreparing = 16
+)
+
+// errRefused ends an attempt whose plan contains a refusal.
+var errRefused = errors.New("the plan contains a refusal")
+
+// removalWait is how long a change set waits until a discarded pipeline has released its name.
+var removalWait = backoff.Policy{Initial: 20 * time.Millisecond, Max: 250 * time.Millisecond, Timeout: 30 * time.Second}
+
+// applying is the commit of one request.
+type applying struct {
+	*Service
+	request *Request
+	admit   func(*plan) error
+	saved   map[string]bool // the UIDs of the pipelines that have a savepoint
+	created []*weirv1.ObjectChange
+
+	plan *plan
+	id   uint64 // of the change set; 0 if it has no entry
+}
+
+// apply plans and starts a change set. admit can reject a plan. The result has a plan if the error is nil or errRefused.
+func (s *Service) apply(ctx context.Context, r *Request, admit func(*plan) error) (*applying, error) {
+	if err := s.Deploy.Options.Node.RequireFormat(ctx); err != nil {
+		return nil, err
+	}
+	release, err := s.takeTurn(ctx, r.Namespace)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	for script := range r.scripts() {
+		if err := s.Deploy.PushInlineFunctions(ctx, r.Namespace, script); err != nil {
+			return nil, err
+		}
+	}
+	for retry := removalWait.Start(); s.namesInUse(r) && retry.Wait(ctx); {
+		continue
+	}
+	a := &applying{Service: s, request: r, admit: admit, saved: map[string]bool{}}
+	for attempt := 1; ; attempt++ {
+		if err := a.attempt(ctx, attempt > optimisticAttempts); !errors.Is(err, catalog.ErrStale) || attempt == maxAttempts {
+			return a, err
+		}
+	}
+}
+
+func (s *Service) namesInUse(r *Request) bool {
+	for p := range s.Deploy.Catalog().HiddenPipelines() {
+		if p.Dropped && p.Namespace == r.Namespace && slices.ContainsFunc(r.pipelines, func(own project.Pipeline) bool { return own.Name == p.Name }) {
+			return true
+		}
+	}
+	return false
+}
+
+func (a *applying) attempt(ctx context.Context, exclusive bool) (err error) {
+	lock := sync.OnceFunc(a.Deploy.Typing().Lock)
+	defer func() {
+		if exclusive {
+			a.Deploy.Typing().Unlock()
+		}
+	}()
+	if exclusive {
+		lock()
+	}
+	if a.plan, err = a.Service.plan(ctx, a.request); err != nil {
+		return err
+	}
+	p := a.plan
+	changes, reads := p.footprint()
+	if err := pipelines.CheckChangeSets(p.before, p.Namespace, changes, reads); err != nil {
+		return err
+	}
+	if Refusal(p.objects()) != nil {
+		return errRefused
+	}
+	if err := a.admit(p); err != nil || len(changes)+len(p.claims())+len(a.created) == 0 {
+		return err
+	}
+	if len(p.newTopics) > 0 {
+		return cmp.Or(a.createTopics(ctx), catalog.ErrStale) // job graphs refer to the real topics
+	}
+	if err := a.takeSavepoints(ctx); err != nil {
+		return err
+	}
+	lock()
+	if exclusive = true; !sameDefinitions(p.before, a.Deploy.Catalog(), p.Namespace) {
+		return problem.Refuse(catalog.ErrStale, "the objects of namespace %s were changed concurrently; retry", p.Namespace)
+	}
+	return a.begin(ctx, &catalog.ChangeSet{Namespace: p.Namespace, Project: p.project.GetName(), By: auth.From(ctx).ID, Changes: changes, Reads: reads, Topics: p.topics})
+}
+
+// Refusal returns the first object that is refused, or nil.
+func Refusal(objects []*weirv1.ObjectChange) *weirv1.ObjectChange {
+	if at := slices.IndexFunc(objects, func(o *weirv1.ObjectChange) bool { return o.GetOutcome() == refused }); at >= 0 {
+		return objects[at]
+	}
+	return nil
+}
+
+// sameDefinitions reports whether two versions of the catalog define the same objects in a namespace.
+func sameDefinitions(a, b *catalog.State, namespace string) bool {
+	versions := func(state *catalog.State) (out []string) {
+		for p := range state.Pipelines(namespace) {
+			if !p.Succeeded {
+				out = append(out, p.Name+" "+versionOf(p))
+			}
+		}
+		return out
+	}
+	return slices.Equal(slices.Collect(a.Tables(namespace)), slices.Collect(b.Tables(namespace))) && slices.Equal(versions(a), versions(b))
+}
+
+func (a *applying) createTopics(ctx context.Context) error {
+	for _, r := range a.plan.newTopics {
+		if _, err := a.Deploy.Options.Topics.Create(ctx, r); err != nil {
+			return err
+		}
+		claim := &catalog.ClaimObjects{Namespace: r.GetNamespace(), Project: a.plan.project.GetName(), Objects: []catalog.Object{catalog.ObjectOf(catalog.ObjectTopic, r.GetName())}}
+		if _, err := a.Deploy.Options.Node.Propose(ctx, claim); err != nil {
+			return err
+		}
+		a.created = append(a.created, &weirv1.ObjectChange{Kind: catalog.ObjectTopic, Name: r.GetName(), Outcome: created})
+	}
+	return nil
+}
+
+// takeSavepoints preserves the state of the pipelines that lose something.
+func (a *applying) takeSavepoints(ctx context.Context) error {
+	for n := range a.plan.changes() {
+		if old := n.existing; len(n.GetLosses()) > 0 && old != nil && old.Job.Last != nil && !a.saved[old.UID] {
+			if err := a.Savepoint(ctx, old.UID); err != nil {
+				return problem.Hint(fmt.Errorf("cannot create a savepoint of pipeline %s before its loss: %w", old.Name, err),
+					"to continue without one, change that pipeline with weir pipeline apply or weir pipeline delete first")
+			}
+			a.saved[old.UID] = true
+		}
+	}
+	return nil
+}
+
+// begin stores the objects of the plan, and creates its catalog entry. The caller holds Typing.
+func (a *applying) begin(ctx context.Context, set *catalog.ChangeSet) error {
+	p := a.plan
+	a.Deploy.Naming().Lock()
+	defer a.Deploy.Naming().Unlock()
+	begin := &catalog.BeginChangeSet{ChangeSet: *set}
+	commands, err := a.preparePipelines(ctx, begin)
+	if err != nil {
+		return err
+	}
+	changes := &begin.ChangeSet.Switch
+	for n := range p.changes() {
+		if n.retirement != nil {
+			changes.Retirements = append(changes.Retirements, *n.retirement)
+		} else if n.isDefinition() {
+			changes.Tables = append(changes.Tables, n.tableChange(p.before, p.Namespace))
+		}
+	}
+	if changes.Claims = p.claims(); p.project != nil || len(begin.Members) > 0 {
+		if begin.ChangeSet.Contents, err = a.storeContents(ctx); err != nil {
+			return err
+		}
+	}
+	for chunk := range slices.Chunk(commands, catalog.MaxEntryCommands) { // a topic that exists by now is no error
+		if _, err := a.Deploy.Options.Node.ProposeAll(ctx, chunk...); err != nil {
+			return err
+		}
+	}
+	begin.At = a.Deploy.Now()
+	result, err := a.Deploy.Options.Node.Propose(ctx, begin)
+	a.id = result.Number
+	select {
+	case a.started <- struct{}{}:
+	default:
+	}
+	return cmp.Or(err, failpoint.Hit(failpoint.ChangeSetBegun))
+}
+
+// preparePipelines adds the commands of the changed pipelines to begin. It returns those that create their dead-letter topics.
+func (a *applying) preparePipelines(ctx context.Context, begin *catalog.BeginChangeSet) ([]catalog.Command, error) {
+	nodes := slices.DeleteFunc(slices.Collect(a.plan.changes()), func(n *node) bool { return n.change == nil })
+	if len(nodes) == 0 {
+		return nil, nil
+	}
+	if err := a.Deploy.Options.Topics.CheckSpace(); err != nil {
+		return nil, err
+	}
+	before, commands := make([][]catalog.Command, len(nodes)), make([]*catalog.ApplyPipeline, len(nodes))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(maxPreparing)
+	for i, n := range nodes {
+		group.Go(func() error {
+			return panics.Catch(func() (err error) {
+				before[i], commands[i], err = a.Deploy.Prepare(ctx, n.change, n.member && n.existing == nil)
+				return err
+			})
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	for i, n := range nodes {
+		if n.waits {
+			commands[i].Desired = catalog.DesiredStopped
+		}
+		if n.member {
+			begin.Members = append(begin.Members, *commands[i])
+		} else {
+			begin.ChangeSet.Switch.Pipelines = append(begin.ChangeSet.Switch.Pipelines, *commands[i])
+		}
+	}
+	return slices.Concat(before...), nil
+}
+
+// storeContents stores the project with the modules that it runs, for a rollback, and a summary of the plan.
+func (a *applying) storeContents(ctx context.Context) (catalog.Digest, error) {
+	p := a.plan
+	contents := &weirv1.StoredChangeSet{Project: proto.CloneOf(p.project), Objects: a.created}
+	for n := range p.changes() {
+		contents.Objects = append(contents.Objects, &weirv1.ObjectChange{Kind: n.GetKind(), Name: n.GetName(), Outcome: n.GetOutcome(), File: n.GetFile(), Losses: n.GetLosses(), Dependent: n.Dependent})
+	}
+	if p.project != nil {
+		versions := map[string]string{}
+		for _, n := range p.planned {
+			if n.change != nil && !n.Dependent {
+				maps.Copy(versions, p.moduleVersions(n.change.Modules()))
+			} else if n.script != nil {
+				maps.Copy(versions, p.moduleVersions(n.existing.Current.Modules))
+			}
+		}
+		maps.Copy(versions, p.project.GetModuleVersions())
+		contents.Project.ModuleVersions = versions
+	}
+	b, err := proto.Marshal(contents)
+	if err != nil {
+		return catalog.Digest{}, err
+	}
+	digest := jobgraph.DigestOf(b)
+	return digest, a.Deploy.PutObject(ctx, objects.File(digest), b)
+}

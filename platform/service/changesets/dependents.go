@@ -1,0 +1,101 @@
+package changesets
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// maxCachedScripts limits the scripts whose copied definitions are remembered.
+const maxCachedScripts = 1 << 14
+
+// copiesOf returns the persistent definitions that the script of a pipeline contains. The caller must not modify the result.
+func (s *Service) copiesOf(ctx context.Context, p *catalog.Pipeline) ([]catalog.Object, error) {
+	s.mu.Lock()
+	copies, ok := s.copies[p.Current.Spec]
+	s.mu.Unlock()
+	if ok {
+		return copies, nil
+	}
+	script, err := s.scriptOf(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	copies = script.Copies()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.copies) >= maxCachedScripts {
+		clear(s.copies)
+	}
+	s.copies[p.Current.Spec] = copies
+	return copies, nil
+}
+
+func (s *Service) scriptOf(ctx context.Context, p *catalog.Pipeline) (*frontend.Script, error) {
+	text, err := s.Deploy.StoredText(ctx, p.Current.Graph, p.Current.Spec)
+	if err != nil {
+		return nil, fmt.Errorf("read the script of pipeline %s: %w", p.Name, err)
+	}
+	return frontend.Parse(nil, text), nil // it was admitted when it was submitted
+}
+
+// edges describes a pipeline in the dependency graph.
+type edges struct {
+	uses, views []catalog.Object
+}
+
+// edgesOf returns the objects that a pipeline uses, and its materialized views. A finished pipeline without views uses nothing,
+// like a completed INSERT.
+func (s *Service) edgesOf(ctx context.Context, p *catalog.Pipeline) (edges, error) {
+	u, err := s.Deploy.UsesOf(ctx, p)
+	if err != nil {
+		return edges{}, fmt.Errorf("read the dependencies of pipeline %s: %w", p.Name, err)
+	}
+	if p.Job.State == catalog.JobFinished && len(u.Views()) == 0 {
+		return edges{}, nil
+	}
+	copies, err := s.copiesOf(ctx, p)
+	return edges{slices.Concat(copies, pipelines.ReadObjects(u.ViewReads)), pipelines.ViewObjects(u.Views())}, err
+}
+
+// Dependents returns the plain views that use some objects, directly or through each other, and the pipelines that use any of those.
+func (s *Service) Dependents(ctx context.Context, namespace string, objects []catalog.Object) (views []string, readers []*catalog.Pipeline, err error) {
+	if len(objects) == 0 {
+		return nil, nil, nil
+	}
+	state, users, found := s.Deploy.Catalog(), map[catalog.Object][]string{}, map[catalog.Object]bool{}
+	for t := range state.Tables(namespace) {
+		if t.View {
+			for _, o := range frontend.ParseSQL(nil, t.Statement).Uses() {
+				users[o] = append(users[o], t.Name)
+			}
+		}
+	}
+	for _, o := range objects {
+		found[o] = true
+	}
+	for queue := slices.Clone(objects); len(queue) > 0; queue = queue[1:] {
+		for _, name := range users[queue[0]] {
+			if view := catalog.ObjectOf(catalog.ObjectTable, name); !found[view] {
+				found[view], queue, views = true, append(queue, view), append(views, name)
+			}
+		}
+	}
+	for p := range state.Pipelines(namespace) {
+		if p.Succeeded {
+			continue
+		}
+		e, err := s.edgesOf(ctx, p)
+		if err != nil {
+			return nil, nil, err
+		}
+		if slices.ContainsFunc(e.uses, func(o catalog.Object) bool { return found[o] }) {
+			readers = append(readers, p)
+		}
+	}
+	return views, readers, nil
+}

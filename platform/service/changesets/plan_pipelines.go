@@ -1,0 +1,232 @@
+package changesets
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// planDrops removes the dropped definitions and pipelines from the graph, before anything else is planned.
+func (p *plan) planDrops(ctx context.Context) error {
+	for _, n := range p.nodes {
+		switch {
+		case n.isDefinition() && n.definition.Statement == "" && n.stored == nil: // statements have created and dropped it
+			p.settle(n, unchanged)
+		case n.isDefinition() && n.definition.Statement == "":
+			n.versions = fmt.Sprint(n.stored.Changed)
+			p.markChanged(n)
+			p.settle(n, dropped)
+		case n.isPipeline() && n.script == nil && !n.Dependent:
+			if err := p.dropPipeline(ctx, n); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (p *plan) dropPipeline(ctx context.Context, n *node) error {
+	old := n.existing
+	n.retirement, n.versions = new(p.Deploy.Retirement(ctx, old)), versionOf(old)
+	if err := p.draft.Retire(*n.retirement); err != nil {
+		return p.fail(n, err)
+	}
+	for _, view := range n.before {
+		n.Details = append(n.Details, "deletes the rows of view "+nameOf(view))
+	}
+	n.Details = append(n.Details, "deletes its state and checkpoints")
+	if err := p.Deploy.CheckDeletion(ctx, old, ""); err != nil {
+		n.Losses = append(n.Losses, strings.TrimPrefix(problem.Message(err), "cannot delete pipeline "+old.Name+", because "))
+	}
+	if g, err := p.Deploy.Graph(ctx, old); err == nil && pipelines.AnyOperator(g, hasUserState) {
+		n.Losses = append(n.Losses, "the state of its functions is discarded")
+	}
+	p.markChanged(n)
+	p.settle(n, dropped)
+	return nil
+}
+
+func hasUserState(o *jobgraph.Operator) bool {
+	return registry.Of(o.Kind).UserState && len(o.State) > 0
+}
+
+// versionOf identifies the definition of a pipeline. Autoscaling does not change it.
+func versionOf(p *catalog.Pipeline) string {
+	if p == nil {
+		return ""
+	}
+	return fmt.Sprint(p.UID, p.Current.Spec, p.Current.Modules)
+}
+
+func (p *plan) planPipeline(ctx context.Context, n *node) error {
+	intent := &deploy.Intent{Namespace: p.Namespace, Script: n.script, Rebuild: p.forced[n.GetName()], Follows: n.Dependent, NewViews: p.newViews}
+	if n.Dependent {
+		var err error
+		if intent.Script, err = p.followingScript(ctx, n.existing); err != nil {
+			return p.fail(n, err)
+		}
+		if removed := p.removedUse(intent.Script.Uses()); removed != "" {
+			p.refuse(n, "", "it uses %s", nameOf(removed))
+			return nil
+		}
+		versions := p.moduleVersions(n.existing.Current.Modules)
+		maps.Copy(versions, p.project.GetModuleVersions())
+		ctx = deploy.WithModuleVersions(ctx, versions)
+	}
+	c, err := p.draft.Plan(ctx, intent)
+	switch {
+	case err != nil:
+		return p.fail(n, err)
+	case c == nil:
+		p.settle(n, unchanged)
+		return nil
+	case len(c.Losses) > 0 && p.project == nil: // a statement cannot accept them
+		p.refuse(n, "", "%s", c.Losses[0])
+		return nil
+	}
+	if err := p.draft.Add(c); err != nil {
+		return p.fail(n, err)
+	}
+	n.change, n.Details, n.Losses, n.Warnings = c, c.Details(), c.Losses, c.Warnings()
+	n.versions = fmt.Sprint(versionOf(n.existing), jobgraph.DigestOf(c.Script().Text()), p.project.GetModuleVersions())
+	p.markChanged(n)
+	switch {
+	case n.existing == nil:
+		p.settle(n, created)
+	case c.Rebuilds():
+		n.member = true
+		p.settle(n, rebuilt)
+	default:
+		p.settle(n, updated)
+		return nil
+	}
+	for i := range c.Views {
+		p.newViews[c.Views[i].Name] = true
+	}
+	return nil
+}
+
+// followingScript returns the script with which a dependent follows the definitions of the draft.
+func (p *plan) followingScript(ctx context.Context, dependent *catalog.Pipeline) (script *frontend.Script, err error) {
+	stored, err := p.scriptOf(ctx, dependent)
+	if err != nil {
+		return nil, err
+	}
+	existed := func(o catalog.Object) bool {
+		_, ok := p.before.DefinitionOf(p.Namespace, o)
+		return ok
+	}
+	err = p.Deploy.Metered(ctx, p.Namespace, func(meter *budget.Meter) (err error) {
+		script, err = stored.WithoutCopies(meter, existed, p.Renames)
+		return err
+	})
+	return script, err
+}
+
+// moduleVersions returns modules in the form of weirv1.Project.
+func (p *plan) moduleVersions(modules []catalog.Digest) map[string]string {
+	versions := map[string]string{}
+	for _, reference := range pipelines.ModuleReferences(p.before, p.Namespace, modules) {
+		name, version, _ := strings.Cut(reference, "@")
+		versions[name] = version
+	}
+	return versions
+}
+
+// checkReaders refuses the pipelines that would not fit the materialized views that they read, or would read their own.
+func (p *plan) checkReaders(ctx context.Context) error {
+	if len(p.blocked) > 0 || !slices.ContainsFunc(p.planned, func(n *node) bool { return n.isPipeline() && n.GetOutcome() != unchanged }) {
+		return nil
+	}
+	before, err := p.Deploy.NewDraft(p.before).Views(ctx, p.Namespace)
+	if err != nil {
+		return err
+	}
+	after, err := p.draft.Views(ctx, p.Namespace)
+	if err != nil {
+		return err
+	}
+	reads, err := p.draft.ViewReads(ctx, p.draft.Catalog(), p.Namespace)
+	for _, r := range reads {
+		n, reason := p.node(catalog.ObjectOf(catalog.ObjectPipeline, r.Reader.Name)), ""
+		switch at := slices.IndexFunc(after, func(v pipelines.View) bool { return v.Name == r.View }); {
+		case n.change == nil && p.changed[catalog.ObjectOf(catalog.ObjectTable, r.View)]:
+			n.Dependent, reason = n.script == nil, r.BrokenBy(before, after) // it can be the backfill of another change
+		case n.change != nil && at >= 0:
+			if reason = r.Misfit(&after[at]); reason == "" && readsItself(reads, &r) {
+				reason = "view " + r.View + " would depend on itself"
+			}
+		}
+		if reason != "" {
+			p.refuse(n, "", "%s", reason)
+		}
+	}
+	return err
+}
+
+func readsItself(all []pipelines.ViewRead, r *pipelines.ViewRead) bool {
+	return len(r.Feeds) > 0 && pipelines.DependentViews(all, r.View)[r.View]
+}
+
+// planMembers decides which new pipelines are built before the switch: those that a member reads, and those that provide the
+// rows of an existing view, which would otherwise be empty at first. It adds the updated pipelines whose new views a member requires to forced.
+func (p *plan) planMembers(ctx context.Context) error {
+	visible := map[catalog.Object]bool{} // the objects whose rows an existing name shows
+	for _, n := range slices.Backward(p.planned) {
+		if n.definition.View && (n.stored != nil || len(p.providers[n.id]) > 1 || visible[n.id]) {
+			for _, o := range n.uses {
+				visible[o] = true
+			}
+		}
+		if n.change == nil || n.GetOutcome() == refused {
+			continue
+		}
+		replaces := slices.ContainsFunc(n.after, func(view catalog.Object) bool {
+			return visible[view] || slices.ContainsFunc(p.providers[view], func(other *node) bool { return other != n })
+		})
+		if n.member = n.member || n.GetOutcome() == created && replaces && n.change.CheckBuildable() == nil; !n.member {
+			continue
+		}
+		for i := range n.change.Reads {
+			if err := p.planInput(ctx, n, &n.change.Reads[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// planInput makes a view available to a member before the switch.
+func (p *plan) planInput(ctx context.Context, member *node, r *pipelines.ViewRead) error {
+	lower := p.producerOf(catalog.ObjectOf(catalog.ObjectTable, r.View))
+	if lower == nil || lower.change == nil {
+		return nil
+	}
+	if lower.GetOutcome() == updated {
+		views, err := p.Deploy.ViewsOfPipeline(ctx, lower.existing)
+		if !slices.ContainsFunc(views, func(v pipelines.View) bool { return v.Name == r.View && r.Misfit(&v) == "" }) {
+			if p.forced[lower.GetName()] { // even a rebuild would be applied in place
+				p.refuse(member, "apply the change to that pipeline first", "it has to be rebuilt from view %s, which pipeline %s changes in place", r.View, lower.GetName())
+			}
+			p.forced[lower.GetName()] = true
+		}
+		return err
+	}
+	if err := lower.change.CheckBuildable(); lower.GetOutcome() == created && err != nil {
+		p.refuse(member, "apply the new pipeline first, or move the view to its own file",
+			"it has to be rebuilt from view %s, but the new pipeline %s cannot start before the switch, because %v", r.View, lower.GetName(), err)
+	}
+	lower.member, member.waits = true, true
+	return nil
+}

@@ -1,0 +1,77 @@
+package changesets
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// buildWait is how long a statement waits for a change set, which continues afterward.
+var buildWait = backoff.Policy{Initial: 10 * time.Millisecond, Max: 250 * time.Millisecond, Timeout: time.Hour}
+
+// ErrOutdated reports that one of the requested objects has changed since Request.Basis.
+var ErrOutdated = errors.New("a definition was changed concurrently")
+
+// Define applies the definitions of SQL statements, and waits until their dependents have followed. It changes nothing if the
+// result contains a Refusal.
+func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChange, error) {
+	a, err := s.apply(ctx, r, func(p *plan) error {
+		for _, d := range r.Definitions {
+			was, _ := cmp.Or(r.Basis, p.before).DefinitionOf(r.Namespace, d.Object)
+			if is, _ := p.before.DefinitionOf(r.Namespace, d.Object); is != was {
+				return ErrOutdated
+			}
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, errRefused):
+		return a.plan.objects(), nil
+	case err != nil:
+		return nil, err
+	case a.id == 0:
+		changes, _ := a.plan.footprint()
+		for retry := removalWait.Start(); s.unsettled(ctx, r.Namespace, changes) != "" && retry.Wait(ctx); {
+			continue
+		}
+		return a.plan.objects(), nil
+	}
+	set, err := s.await(ctx, r.Namespace, a.id)
+	if err == nil && set.State != catalog.ChangeSetApplied {
+		err = problem.Refuse(pipelines.ErrRefused, "the dependents were not rebuilt, and the previous definitions remain: %s", cmp.Or(set.Error, "the change set was canceled"))
+	}
+	return a.plan.objects(), err
+}
+
+// AwaitedOther reports whether an error was caused by the change set of another statement, and that change set has ended by now.
+// The caller can then repeat its own statement.
+func (s *Service) AwaitedOther(ctx context.Context, err error) bool {
+	busy, ok := errors.AsType[*pipelines.BusyError](err)
+	if !ok || busy.ChangeSet.Project != "" {
+		return false
+	}
+	_, err = s.await(ctx, busy.ChangeSet.Namespace, busy.ChangeSet.ID)
+	return err == nil
+}
+
+// await returns a change set when it has ended.
+func (s *Service) await(ctx context.Context, namespace string, id uint64) (*catalog.ChangeSet, error) {
+	for retry := buildWait.Start(); ; {
+		set, err := s.find(namespace, id)
+		if err != nil || !set.Active() {
+			return set, err
+		}
+		if !retry.Wait(ctx) {
+			return nil, problem.Hint(fmt.Errorf("the dependents are still being rebuilt in change set %d: %w", id, cmp.Or(context.Cause(ctx), context.DeadlineExceeded)),
+				"repeat the statement to wait for it, or run weir changeset wait %d", id)
+		}
+	}
+}

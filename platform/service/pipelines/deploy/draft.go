@@ -1,0 +1,205 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"strings"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/migrate"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// Draft plans the pipelines of a change set against a catalog that already contains its earlier changes. Planning changes
+// nothing outside the draft. A Draft is not safe for concurrent use.
+type Draft struct {
+	*Service
+	contents *pipelines.Draft
+}
+
+// NewDraft returns a draft that starts from a version of the catalog.
+func (s *Service) NewDraft(state *catalog.State) *Draft {
+	service, contents := *s, &pipelines.Draft{State: state, Objects: map[string][]byte{}}
+	service.Service = s.WithDraft(contents)
+	return &Draft{&service, contents}
+}
+
+// PushInlineFunctions does nothing, because planning uploads nothing.
+func (*Draft) PushInlineFunctions(context.Context, string, *frontend.Script) error { return nil }
+
+// Enter applies a command to the draft.
+func (d *Draft) Enter(c catalog.Command) (err error) {
+	d.contents.State, _, err = d.contents.State.Apply(c)
+	return err
+}
+
+// Retire drops a pipeline from the draft.
+func (d *Draft) Retire(r catalog.Retirement) error {
+	state, err := d.contents.State.RetirePipeline(r)
+	if err == nil {
+		d.contents.State = state
+	}
+	return err
+}
+
+// Add enters a planned pipeline into the draft, as it will be after the switch.
+func (d *Draft) Add(c *Change) error {
+	revision := c.decision.revision(c.decision.final)
+	revision.Modules = nil // they may not have been pushed
+	d.contents.Objects[objects.Graph(revision.Graph)] = c.decision.final.encoded
+	d.contents.Objects[objects.File(revision.Spec)] = c.decision.script.Text()
+	return d.Enter(&catalog.ApplyPipeline{Namespace: c.decision.namespace, Name: c.decision.name(), Revision: revision})
+}
+
+// Intent is what a change set asks of one pipeline.
+type Intent struct {
+	Namespace string
+	Script    *frontend.Script
+	// Rebuild recomputes all results, even if the script is unchanged.
+	Rebuild bool
+	// Follows is set if only the definitions that the pipeline uses have changed. Its topics then keep their records if possible,
+	// and it is not rebuilt unless it is running.
+	Follows bool
+	// NewViews contains the materialized views that the change set creates or rebuilds.
+	NewViews map[string]bool
+}
+
+// Plan decides how a pipeline reaches the definition of an intent. It prefers an update in place to a backfill, and both to a loss,
+// which the result lists. It returns nil if the pipeline is unchanged.
+func (d *Draft) Plan(ctx context.Context, in *Intent) (*Change, error) {
+	first, err := d.compareIntent(ctx, in, &weirv1.ApplyPipelineRequest{})
+	if err != nil || first.old != nil && !in.Rebuild && first.sameComputation() && first.sameSettings() {
+		return nil, err
+	}
+	if err := d.checkIdle(first); err != nil {
+		return nil, err
+	}
+	c, err := d.choose(ctx, in, first)
+	switch {
+	case err != nil:
+		return nil, err
+	case in.Follows && c.Rebuilds() && !pipelines.Runs(first.old) && first.old.Job.State != catalog.JobFinished:
+		return nil, problem.Refuse(pipelines.ErrRefused, "its results would have to be rebuilt, but it is %s", first.old.Shown())
+	}
+	if c.Views, err = pipelines.ViewsOf(c.decision.Graph); err != nil {
+		return nil, err
+	}
+	if c.Reads, err = pipelines.ViewReadsOf(c.decision.Graph); err != nil {
+		return nil, err
+	}
+	return c, d.checkPendingViews(ctx, d.Catalog(), c.decision, c.Reads)
+}
+
+func (d *Draft) compareIntent(ctx context.Context, in *Intent, r *weirv1.ApplyPipelineRequest) (*comparison, error) {
+	definition, err := d.resolve(ctx, in.Namespace, in.Script, "", replanning{replan: r.GetBackfill(), backfill: r.GetBackfill()})
+	if err != nil {
+		return nil, err
+	}
+	if definition.namespace != in.Namespace {
+		return nil, misplaced(definition.compiled, definition.compiled.Namespace.Pos, "remove the namespace from the file", "the file is for namespace %s, but the change set is for %s", definition.namespace, in.Namespace)
+	}
+	if definition.old != nil && (definition.spec != definition.old.Current.Spec || r.GetBackfill()) {
+		if definition, err = d.afterBackfill(ctx, definition); err != nil {
+			return nil, err
+		}
+	}
+	return d.planAndCompare(ctx, definition, planOptions{acceptsLoss: r.GetAllowDroppedState(), intent: in})
+}
+
+// checkIdle rejects a change to a pipeline that a backfill or a migration is about to replace.
+func (d *Draft) checkIdle(c *comparison) error {
+	if c.old == nil {
+		return nil
+	}
+	if next, ok := d.Catalog().Successor(c.old); ok {
+		return problem.Hint(problem.Refuse(pipelines.ErrRefused, "a backfill is in progress in pipeline %s", next.Name), "retry when it has completed; weir pipeline status %s shows its progress", next.Name)
+	}
+	if migrate.IsFormer(c.oldGraph) {
+		return problem.Hint(problem.Refuse(pipelines.ErrRefused, "it has not been migrated from an earlier release yet"), "weir pipeline status %s shows the next step", c.name())
+	}
+	return nil
+}
+
+// choose tries an update in place, then a backfill, and then the same with consent to losses.
+func (d *Draft) choose(ctx context.Context, in *Intent, first *comparison) (*Change, error) {
+	var inPlace *decision
+	var refusal error
+	if !in.Rebuild || first.old == nil {
+		if inPlace, refusal = d.decide(ctx, first, &weirv1.ApplyPipelineRequest{}); refusal == nil && (in.Follows || len(first.changedTopics()) == 0) {
+			return &Change{decision: inPlace}, nil
+		}
+	}
+	backfills := first.old != nil && (in.Rebuild || len(first.rebuilt()) > 0)
+	if backfills && (refusal == nil || isRefusal(refusal)) {
+		var rebuilt *decision
+		if rebuilt, refusal = d.decideIntent(ctx, in, &weirv1.ApplyPipelineRequest{Backfill: true}); refusal == nil {
+			return &Change{decision: rebuilt, Losses: rebuilt.replacedTopics()}, nil
+		}
+	}
+	switch {
+	case !isRefusal(refusal):
+		return nil, refusal
+	case inPlace != nil:
+		losses, err := d.staleTopics(ctx, first)
+		return &Change{decision: inPlace, Losses: losses}, err
+	}
+	accepted, err := d.decideIntent(ctx, in, &weirv1.ApplyPipelineRequest{Backfill: backfills, AllowDroppedState: true, AllowDuplicates: true, Cascade: true})
+	if err != nil {
+		return nil, err
+	}
+	return &Change{decision: accepted, Losses: append(accepted.losses(refusal), accepted.replacedTopics()...)}, nil
+}
+
+func (d *Draft) decideIntent(ctx context.Context, in *Intent, r *weirv1.ApplyPipelineRequest) (*decision, error) {
+	c, err := d.compareIntent(ctx, in, r)
+	if err != nil {
+		return nil, err
+	}
+	return d.decide(ctx, c, r)
+}
+
+func isRefusal(err error) bool {
+	return errors.Is(err, pipelines.ErrRefused) || errors.Is(err, catalog.ErrInUse)
+}
+
+// sameSettings reports whether the catalog would record the same settings for the plan as for its pipeline.
+func (c *comparison) sameSettings() bool {
+	settings := func(r catalog.Revision) catalog.Revision {
+		return catalog.Revision{
+			IntervalMs: r.IntervalMs, PauseMs: r.PauseMs, TimeoutMs: r.TimeoutMs, Retain: r.Retain, MaxRestart: r.MaxRestart, SleepMs: r.SleepMs,
+			Freshness: r.Freshness, SavepointIntervalMs: r.SavepointIntervalMs, SavepointRetentionMs: r.SavepointRetentionMs,
+		}
+	}
+	return reflect.DeepEqual(settings(c.settings()), settings(c.old.Current)) && whoseWidth(c.load()) == whoseWidth(c.old.Current.Load)
+}
+
+// changedTopics returns the append-only topic sinks whose records the plan would compute differently.
+func (c *comparison) changedTopics() (sinks []outcome) {
+	for _, o := range c.outcomes {
+		if o.topic() != "" && !o.maintained && (o.fate == changed || o.fate == narrowed) && c.continuesState() {
+			sinks = append(sinks, o)
+		}
+	}
+	return sinks
+}
+
+// staleTopics describes the readers of the changed topics, whose results an update in place does not correct.
+func (d *Draft) staleTopics(ctx context.Context, c *comparison) (losses []string, _ error) {
+	for _, o := range c.changedTopics() {
+		namespace, name, _ := strings.Cut(o.topic(), "/")
+		users, err := d.Users(ctx, namespace, name)
+		if err != nil {
+			return nil, err
+		}
+		for _, reader := range users.Readers {
+			losses = append(losses, fmt.Sprintf("topic %s keeps the records of the previous query, and so do the results of pipeline %s", name, reader))
+		}
+	}
+	return losses, nil
+}

@@ -1,0 +1,154 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/connectors/viewsource"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Change is what a change set does to one pipeline.
+type Change struct {
+	decision *decision
+	// Losses describes what the user has to accept.
+	Losses []string
+	// Views and Reads are the materialized views that the new definition has and reads.
+	Views []pipelines.View
+	Reads []pipelines.ViewRead
+}
+
+// Rebuilds reports whether a backfill replaces the pipeline.
+func (c *Change) Rebuilds() bool { return c.decision.backfill != nil }
+
+// Script returns the self-contained text of the new definition.
+func (c *Change) Script() *frontend.Script { return c.decision.script }
+
+// Modules returns the modules of the new definition.
+func (c *Change) Modules() []catalog.Digest { return c.decision.modules }
+
+// Warnings returns the warnings of the plan.
+func (c *Change) Warnings() []*weirv1.Problem { return pipelines.Problems(c.decision.warnings) }
+
+// CheckBuildable returns an error unless a new pipeline can run before the switch without any effect.
+func (c *Change) CheckBuildable() error {
+	if c.decision.Messages != "" {
+		return errors.New("it has stateful functions")
+	}
+	for _, o := range c.decision.Graph.Operators() {
+		if o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID) {
+			return errors.New("it also writes to " + ResultName(o))
+		}
+		if err := sourcebound.Replayable(o); err != nil {
+			return fmt.Errorf("its source %s %w", o.ID, err)
+		}
+	}
+	return nil
+}
+
+// Details describes the change: the input that it reads, the state that it keeps, and what its sinks receive.
+func (c *Change) Details() (lines []string) {
+	d := c.decision
+	switch b := d.backfill; {
+	case b != nil:
+		for _, o := range b.outcomes {
+			lines = append(lines, o.name+" "+b.describe(o))
+		}
+		return append(lines, "reads the history of "+inputsOf(d.Graph))
+	case d.old == nil:
+		for _, r := range resultsOf(d.Graph) {
+			lines = append(lines, r.name+" is new")
+		}
+		return append(lines, "reads "+inputsOf(d.Graph))
+	}
+	lines = slices.Clone(d.changes.GetGraph())
+	if slices.ContainsFunc(d.states, func(s *weirv1.StateChange) bool { return s.GetKind() == weirv1.StateChange_KIND_DROPPED }) {
+		return append(lines, "keeps the state that is not listed as a loss")
+	}
+	return append(lines, "keeps all of its state and offsets")
+}
+
+func inputsOf(g *jobgraph.Graph) string {
+	var inputs []string
+	for _, o := range g.Operators() {
+		input := pipelines.Endpoint(o)
+		if c := lineage.ConnectorOf(o); c.Kind == viewsource.Name {
+			input = fmt.Sprint("view ", c.Options["view"])
+		}
+		if o.Kind == source.Kind && !slices.Contains(inputs, input) {
+			inputs = append(inputs, input)
+		}
+	}
+	return cmp.Or(strings.Join(inputs, ", "), "no input")
+}
+
+// describe states why a result is rebuilt, and what its destination receives.
+func (b *rebuild) describe(o outcome) string {
+	reason := map[fate]string{continued: "has the same query", restarted: "has new state", narrowed: "has a changed query", changed: "has a changed query", added: "is new"}[o.fate]
+	switch {
+	case o.Kind != sink.Kind:
+		return reason + ", and is recomputed"
+	case b.Topics[o.ID] != "":
+		return reason + ", and its topic is rebuilt"
+	case slices.ContainsFunc(b.Differences, func(d backfill.Difference) bool { return d.Sink == o.ID }):
+		return reason + ", and receives the rows that differ"
+	}
+	return reason + ", and keeps the rows that it has received"
+}
+
+// replacedTopics describes the append-only topics whose records a backfill deletes.
+func (d *decision) replacedTopics() (losses []string) {
+	if d.backfill == nil {
+		return nil
+	}
+	for _, o := range d.backfill.outcomes {
+		if _, name, _ := strings.Cut(o.topic(), "/"); d.backfill.Topics[o.ID] != "" && !o.maintained {
+			losses = append(losses, "the records of topic "+name+" would be replaced with recomputed ones")
+		}
+	}
+	return losses
+}
+
+// losses describes what a decision with consent loses. refusal is the error of the same request without consent, which names only
+// the first loss.
+func (d *decision) losses(refusal error) []string {
+	reason := problem.Message(refusal)
+	for _, verb := range []string{"apply", "create", "backfill"} {
+		for _, separator := range []string{": ", ", because "} {
+			reason = strings.TrimPrefix(reason, "cannot "+verb+" pipeline "+d.name()+separator)
+		}
+	}
+	losses := []string{reason}
+	for _, s := range d.states {
+		if k := s.GetKind(); k == weirv1.StateChange_KIND_DROPPED && !strings.Contains(reason, lostState(s)) {
+			losses = append(losses, lostState(s)+" is discarded")
+		}
+	}
+	return slices.Compact(losses)
+}
+
+// Prepare stores the objects of a change, and returns its command, after those that have to precede the change set. With early, a
+// new pipeline becomes a member. The caller holds Typing and Naming until the catalog refers to the objects.
+func (s *Service) Prepare(ctx context.Context, c *Change, early bool) (before []catalog.Command, _ *catalog.ApplyPipeline, err error) {
+	command := &catalog.ApplyPipeline{From: c.decision.start}
+	if early {
+		command.Succeeds = &catalog.Succession{}
+	}
+	before, err = s.prepareCommand(ctx, c.decision, command)
+	return before, command, err
+}

@@ -1,0 +1,118 @@
+package tables_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+const soldTable = "CREATE TABLE sales (city STRING, net INT, gross INT) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json')"
+
+func withSales(t *testing.T) (*user, string) {
+	t.Parallel()
+	u, s := start(t, t.TempDir())
+	t.Cleanup(func() { s.Close() })
+	u.weir("topic", "create", "sold")
+	u.publish(`{"city":"Oslo","net":100,"gross":125,"tax":25}`, `{"city":"Rome","net":10,"gross":12,"tax":2}`)
+	return u, s.PostgresAddress()
+}
+
+func connectWithCache(t *testing.T, address string) *pgx.Conn {
+	conn, err := pgx.Connect(t.Context(), "postgres://ann@"+address+"/?sslmode=disable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close(context.Background()) })
+	return conn
+}
+
+func TestAViewKeepsTheColumnsThatItWasCreatedWith(t *testing.T) {
+	u, _ := withSales(t)
+	u.wants(soldTable+"; CREATE VIEW named (place, price, total) AS SELECT * FROM sales", "created view named")
+	u.wants("CREATE MATERIALIZED VIEW stored AS SELECT * FROM sales", "created")
+	u.await("SELECT * FROM stored ORDER BY city", "city net gross\nOslo 100 125\nRome 10 12")
+
+	u.wants("ALTER TABLE sales ADD tax INT FIRST", "changed table sales")
+	u.wants("ALTER TABLE sales MODIFY net INT AFTER gross", "changed table sales")
+	u.wants("SELECT * FROM named ORDER BY place", "place price total\nOslo 100 125")
+	u.wants("SELECT * FROM stored ORDER BY city", "city net gross\nOslo 100 125")
+
+	u.wants("ALTER TABLE sales DROP net", "would break view named", "pipeline stored")
+	u.wants("ALTER TABLE sales DROP tax", "changed table sales")
+	u.wants("ALTER TABLE sales RENAME TO orders; CREATE VIEW sales AS SELECT 'x' AS city, 0 AS net, 0 AS gross", "created view sales")
+	u.publish(`{"city":"Bern","net":1,"gross":2}`)
+	u.wants("SELECT * FROM named ORDER BY place", "Bern 1 2\nOslo 100 125")
+	u.await("SELECT * FROM stored ORDER BY city", "Bern 1 2\nOslo 100 125")
+}
+
+func TestAnAddedColumnDoesNotCaptureAName(t *testing.T) {
+	u, _ := withSales(t)
+	u.wants(soldTable+"; CREATE VIEW cities AS SELECT city AS name FROM sales", "created")
+	u.wants("CREATE VIEW rich AS SELECT city FROM sales WHERE EXISTS (SELECT 1 FROM cities WHERE name = city AND net > 50)", "created")
+	u.wants("CREATE OR REPLACE VIEW cities AS SELECT city AS name, 0 AS net FROM sales", "changed view cities")
+	u.wants("SELECT * FROM rich", "city\nOslo\n1 row")
+}
+
+func TestDependentsFollowOrTheChangeIsRefused(t *testing.T) {
+	u, _ := withSales(t)
+	u.wants(soldTable+"; CREATE VIEW large AS SELECT city, net FROM sales WHERE net > 5", "created")
+	u.wants("CREATE MATERIALIZED VIEW tally AS SELECT SUM(net) AS n FROM large WITH DATA; CREATE MATERIALIZED VIEW twice AS SELECT 2 * n AS n FROM tally", "created")
+	u.wants("CREATE INDEX ON tally (n)", "created index")
+	u.await("SELECT * FROM twice", "n\n220")
+	u.wants("CREATE OR REPLACE VIEW large AS SELECT city, net FROM sales WHERE net > 50", "rebuilt pipeline tally")
+	u.wants("SELECT * FROM tally", "n\n100")
+	u.await("SELECT * FROM twice", "n\n200")
+	u.wants("CREATE OR REPLACE MATERIALIZED VIEW tally AS SELECT SUM(net) AS n FROM large", "is unchanged")
+
+	const narrow = " AS SELECT city FROM sales"
+	u.wants("CREATE OR REPLACE VIEW large"+narrow, "would break pipeline tally")
+	u.wants("SELECT net FROM large", "100")
+	u.wants("CREATE OR REPLACE VIEW large CASCADE"+narrow, "pipeline tally keeps its previous definition")
+	u.wants("DROP TABLE sales CASCADE", "dropped materialized view twice\ndropped materialized view tally\ndropped view large\ndropped table sales")
+}
+
+func TestAFailedRebuildKeepsThePreviousDefinitions(t *testing.T) {
+	u, _ := withSales(t)
+	u.wants(soldTable+"; CREATE VIEW shares AS SELECT city, net AS share FROM sales", "created")
+	u.wants("SET 'pipeline.errors' = 'fail'; SET 'restart-strategy.type' = 'none'; CREATE MATERIALIZED VIEW tally AS SELECT SUM(share) AS n FROM shares", "created")
+	u.await("SELECT * FROM tally", "n\n110")
+	u.wants("CREATE OR REPLACE VIEW shares AS SELECT city, 1 / (net - 10) AS share FROM sales", "the previous definitions remain")
+	u.wants("SELECT SUM(share) AS n FROM shares", "n\n110")
+	u.publish(`{"city":"Bern","net":1}`)
+	u.await("SELECT * FROM tally", "n\n111")
+}
+
+func TestAPreparedStatementFailsOnceIfItsResultTypeChanges(t *testing.T) {
+	u, address := withSales(t)
+	conn := connectWithCache(t, address)
+	u.wants("CREATE VIEW price AS SELECT CAST(2 AS BIGINT) AS p", "created")
+	var p float64
+	read := func() error { return conn.QueryRow(t.Context(), "SELECT p FROM price").Scan(&p) }
+	if err := read(); err != nil || p != 2 {
+		t.Fatal(p, err)
+	}
+	u.wants("CREATE OR REPLACE VIEW price AS SELECT CAST(2.5 AS DOUBLE) AS p", "changed")
+	if e, ok := errors.AsType[*pgconn.PgError](read()); !ok || e.Code != "0A000" {
+		t.Fatalf("got %v and error %v, expected 0A000", p, e)
+	}
+	if err := read(); err != nil || p != 2.5 {
+		t.Fatal(p, err)
+	}
+}
+
+func TestALiteralOfAViewKeepsItsTimeZone(t *testing.T) {
+	_, address := withSales(t)
+	conn := connectWithCache(t, address)
+	for _, sql := range []string{"set timezone = 'Asia/Tokyo'", "create view since as select timestamptz '2026-01-01 09:00' as t", "set timezone = 'America/Lima'"} {
+		if _, err := conn.Exec(t.Context(), sql); err != nil {
+			t.Fatal(err)
+		}
+	}
+	var same bool
+	if err := conn.QueryRow(t.Context(), "select t = timestamptz '2026-01-01 00:00+00' from since").Scan(&same); err != nil || !same {
+		t.Fatal(same, err)
+	}
+}

@@ -1,0 +1,99 @@
+package tables_test
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"connectrpc.com/connect"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+)
+
+const shopManifest = "project: shop\nfiles: ['*.sql']\n"
+
+// writeProject replaces the files of a directory.
+func writeProject(t *testing.T, dir string, namesAndTexts ...string) {
+	old, _ := filepath.Glob(filepath.Join(dir, "*"))
+	for _, file := range old {
+		os.Remove(file)
+	}
+	for i := 0; i < len(namesAndTexts); i += 2 {
+		if err := os.WriteFile(filepath.Join(dir, namesAndTexts[i]), []byte(namesAndTexts[i+1]), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestAProjectChangesOnlyWhatItOwns(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	u.wants(soldTable+"; CREATE VIEW other AS SELECT 1 AS n", "created")
+	writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {sold: {}, own: {}}", "a.sql", soldTable+"; CREATE VIEW mine AS SELECT city FROM sales; CREATE VIEW other AS SELECT 2 AS n")
+	u.contains(u.weir("apply", dir), "! view other: refused", "was not created by this project", "--adopt")
+	u.wants("SELECT * FROM mine", "unknown table")
+
+	writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {sold: {}, own: {}}", "a.sql", soldTable+"; CREATE VIEW mine AS SELECT city FROM sales")
+	u.contains(u.weir("apply", dir), "+ topic own: created\n+ view mine: created\napplied change set 1")
+	u.wants("CREATE VIEW outside AS SELECT * FROM mine", "created")
+
+	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql", "CREATE VIEW other AS SELECT 2 AS n")
+	u.contains(u.weir("apply", dir, "--adopt"), "! view outside: refused")
+	u.wants("DROP VIEW outside", "dropped")
+	u.contains(u.weir("apply", dir, "--adopt"), "- view mine: dropped", "loss: all of its records are deleted", "add --accept-loss own")
+	u.wants("SELECT * FROM other", "n\n1")
+	u.contains(u.weir("apply", dir, "--adopt", "--accept-loss", "own"), "applied change set 2")
+	u.wants("SHOW TABLES", "table\nother\nsales\nsold\n3 rows") // the project has used sales and sold, but has not created them
+	u.wants("SELECT * FROM other", "n\n2")
+
+	backup := filepath.Join(t.TempDir(), "backup")
+	u.weir("backup", "create", backup)
+	restored, s := start(t, t.TempDir())
+	defer s.Close()
+	restored.weir("backup", "restore", backup)
+	writeProject(t, dir, "weir-project.yaml", "project: shop\nfiles: []")
+	restored.contains(restored.weir("apply", dir), "- view other: dropped\napplied")
+}
+
+func TestAStalePlanIsRefused(t *testing.T) {
+	u, _ := withSales(t)
+	client := weirv1connect.NewChangeSetServiceClient(http.DefaultClient, u.url)
+	d := &weirv1.Deployment{Adopt: true, Project: &weirv1.Project{Name: "shop", Files: []*weirv1.ProjectFile{{Path: "a.sql", Text: "CREATE VIEW v AS SELECT 1 AS n"}}}}
+	plan, err := client.PlanChangeSet(t.Context(), connect.NewRequest(&weirv1.PlanChangeSetRequest{Deployment: d}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	u.wants("CREATE VIEW v AS SELECT 2 AS n", "created")
+	_, err = client.ApplyChangeSet(t.Context(), connect.NewRequest(&weirv1.ApplyChangeSetRequest{Deployment: d, Digest: plan.Msg.GetDigest()}))
+	if connect.CodeOf(err) != connect.CodeAborted && connect.CodeOf(err) != connect.CodeFailedPrecondition || !strings.Contains(err.Error(), "the plan has changed") {
+		t.Fatal(err)
+	}
+	u.wants("SELECT * FROM v", "n\n2")
+}
+
+func TestACanceledChangeSetChangesNothing(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	const total = "CREATE MATERIALIZED VIEW total AS SELECT SUM(amount) AS n FROM amounts"
+	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql", soldTable+"; CREATE VIEW amounts AS SELECT net AS amount FROM sales", "total.sql", total)
+	u.contains(u.weir("apply", dir), "applied")
+	u.await("SELECT * FROM total", "n\n110")
+
+	// The new query fails at Rome's row, and is restarted until it is canceled.
+	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql", soldTable+"; CREATE VIEW amounts AS SELECT 1 / (net - 10) AS amount FROM sales", "total.sql", "SET 'pipeline.errors' = 'fail';"+total)
+	u.contains(u.weir("apply", dir, "--no-wait"), "* pipeline total: rebuilt", "started change set 2")
+	u.wants("DROP VIEW amounts CASCADE", "change set 2")
+	u.contains(u.weir("changeset", "cancel", "2"), "canceled")
+	u.publish(`{"city":"Bern","net":1}`)
+	u.wants("SELECT SUM(amount) AS n FROM amounts", "n\n111")
+	u.await("SELECT * FROM total", "n\n111")
+
+	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql", soldTable+"; CREATE VIEW amounts AS SELECT gross AS amount FROM sales", "total.sql", total)
+	u.contains(u.weir("apply", dir), "applied change set 3")
+	u.wants("SELECT * FROM total", "n\n137")
+	u.contains(u.weir("rollback", dir), "change set 1", "applied change set 4")
+	u.wants("SELECT * FROM total", "n\n111")
+}
