@@ -83,7 +83,7 @@ class TestStreamingProject:
         with ThreadPoolExecutor() as pool:
             reader = pool.submit(watch)
             try:
-                assert changed("run", "--vars", "least: 10") == {"paid", "revenue"}
+                assert changed("run", "--vars", "least: 10") == {"paid"}  # revenue follows its view
             finally:
                 done.set()
             reader.result()
@@ -120,3 +120,21 @@ class TestSeedValues:
         assert project.run_sql("select distinct seen from instants", fetch="all") == [["2026-01-02T03:04:05Z"]]
         assert project.run_sql("select * from nothing", fetch="all") == []
         assert project.run_sql("select sum(id) from many", fetch="one") == [4999 * 5000 // 2]
+
+
+class TestChangedSource:
+    @pytest.fixture(scope="class")
+    def models(self) -> dict[str, str]:
+        return {
+            "orders.sql": """{{ config(materialized='source') }}
+                ({{ var('column') }} INT) WITH ('connector' = 'datagen', 'number-of-rows' = '3')""",
+            "known.sql": "select {{ var('column') }} from {{ ref('orders') }}",
+            "counted.sql": "{{ config(materialized='materialized_view') }} select count({{ var('column') }}) as n from {{ ref('known') }}",
+        }
+
+    def test_a_renamed_column_requires_a_full_refresh(self, project: Any) -> None:
+        run_dbt(["run", "--vars", "column: cents"])
+        renamed = ["run", "--vars", "column: amount"]
+        assert any("would break view known" in (r.message or "") for r in run_dbt(renamed, expect_pass=False))
+        run_dbt([*renamed, "--full-refresh"])
+        assert len(project.run_sql("select amount from known", fetch="all")) == 3

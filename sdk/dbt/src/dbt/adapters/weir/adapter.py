@@ -104,7 +104,7 @@ class WeirAdapter(SQLAdapter):
         self.cache.drop_schema(relation.database, relation.schema)
 
     def drop_relation(self, relation: WeirRelation, cascade: bool = False) -> None:
-        behavior = "CASCADE" if cascade and relation.is_materialized_view else ""
+        behavior = "CASCADE" if cascade and relation.type != "external" else ""
         self._rows(f"DROP {DROP_KEYWORDS[relation.type]} IF EXISTS {relation} {behavior}", relation.schema)
         self.cache_dropped(relation)
 

@@ -43,7 +43,7 @@
 {%- endmacro %}
 
 {% macro weir__create_view_as(relation, sql) -%}
-  CREATE OR REPLACE VIEW {{ relation }} AS {{ sql }}
+  CREATE OR REPLACE VIEW {{ relation }} {{ 'CASCADE' if weir_cascades() }} AS {{ sql }}
 {%- endmacro %}
 
 {% macro weir__get_create_materialized_view_as_sql(relation, sql) -%}

@@ -1,5 +1,5 @@
 {% materialization source, adapter='weir' %}
-  {{ return(weir_define('table', 'CREATE OR REPLACE TABLE ' ~ this ~ ' ' ~ sql)) }}
+  {{ return(weir_define('table', 'CREATE OR REPLACE TABLE ' ~ this ~ ' ' ~ (sql.rstrip().rstrip(';') ~ '\nCASCADE' if weir_cascades() else sql))) }}
 {% endmaterialization %}
 
 {% materialization view, adapter='weir' %}
