@@ -8,7 +8,7 @@ echo "To repeat this run's simulation, chaos and fuzz tests, set SEED=$seed."
     sim sandbox fuzz test:pipelines test:model test:planning test:boundaries test:flink test:ibis:generated \
     test:edits test:cdc test:fraud test:subscribers test:bootstrap test:superset test:dbt test:onnx test:tiering test:kerberos test:reporters \
     chaos chaos:functions chaos:cluster chaos:three chaos:power chaos:disk test:memory test:clients test:parallelism test:compat test:poison test:race:long test:arm64 \
-    test:console:connections test:social test:topologies test:versions test:kafka:restore test:hdfs test:yarn test:libraries test:ibis:suite test:packages vulncheck
+    test:console:connections test:social test:projects test:topologies test:versions test:kafka:restore test:hdfs test:yarn test:libraries test:ibis:suite test:packages vulncheck
 failed=
 for task in "$@"; do
     seeds=

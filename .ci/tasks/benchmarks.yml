@@ -157,6 +157,11 @@ tasks:
       - go test ./platform/proof/e2e -run '^$' -bench ViewLayers -benchtime 30000x
       - go test ./platform/proof/e2e -run '^$' -bench ViewOnLargeView -benchtime 1x
 
+  bench:projects:
+    desc: Measure weir diff for up to 500 objects, and the pause when ten rebuilt pipelines switch
+    cmds:
+      - go test ./platform/proof/e2e -run '^$' -bench Project -benchtime 5x
+
   bench:freshness:
     desc: Measure the CPU time of 1,000 materialized tables that sleep between refreshes (requires Linux)
     cmds:

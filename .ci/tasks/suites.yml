@@ -134,6 +134,12 @@ tasks:
     cmds:
       - go test ./platform/proof/e2e -count {{.ROUNDS | default 20}} -timeout 0 -run RandomTopology -args -cdc-full
 
+  test:projects:
+    desc: 'Edit and roll back generated projects of 20 objects while the server is killed: task test:projects ROUNDS=60'
+    env: {WEIR_TEST_SIZE: full, WEIR_TEST_SEED: '{{.SEED | default "random"}}'}
+    cmds:
+      - go test ./platform/proof/e2e -count {{.ROUNDS | default 10}} -timeout 0 -run EditedProjects
+
   test:kafka:restore:
     desc: Test that the Kafka sink detects a broker that was restored from older data (requires Java and Maven)
     cmds:

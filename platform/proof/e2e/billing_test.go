@@ -22,6 +22,9 @@ func TestTheBillingExampleCorrectsAPrice(t *testing.T) {
 		t.Skip("bin/python.wasm is missing; run go tool task python")
 	}
 	t.Setenv("WEIR_PYTHON", runtime)
+	if out, err := (Setup{Binary: built.binary}).Weir(t.Context(), nil, "test", "../../../examples/28-billing"); err != nil {
+		t.Fatal(out, err)
+	}
 	db, dir, archive, alerts := postgrestest.Shared(t), t.TempDir(), t.TempDir(), make(chan string, 10)
 	db.DropSlotsAfter(t)
 	if err := os.CopyFS(dir, os.DirFS("../../../examples/28-billing")); err != nil {

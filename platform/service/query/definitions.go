@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // ObjectNames implements sqlfile.DefinitionCatalog.
@@ -34,7 +34,7 @@ func (t *tables) object(o syntax.Object) string {
 	if t.pipelines == nil {
 		return ""
 	}
-	return frontend.ObjectsOf(t.pipelines.Catalog(), t.namespace)(o)
+	return t.statementOf(catalog.ObjectOf(o.Kind, o.Name))
 }
 
 // parsedObjects returns the objects that a statement in PostgreSQL's dialect can use. These exclude aggregate functions,

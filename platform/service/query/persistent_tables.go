@@ -4,13 +4,39 @@ import (
 	"context"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // lasting returns the statement that defines a persistent table or view, or an empty string if there is none.
 func (t *tables) lasting(name string) string {
-	return t.pipelines.Table(t.namespace, name)
+	return t.statementOf(catalog.ObjectOf(catalog.ObjectTable, name))
+}
+
+// statementOf returns a definition from the version of the catalog that the query is planned with.
+func (t *tables) statementOf(o catalog.Object) string {
+	if t.definitions == nil {
+		t.definitions = t.pipelines.Catalog()
+	}
+	t.resolved = append(t.resolved, o)
+	if d, ok := t.definitions.DefinitionOf(t.namespace, o); ok {
+		return d.Statement
+	}
+	return ""
+}
+
+// checkDefinitions returns catalog.ErrStale if a name that the query has resolved has another definition by now. The query could
+// otherwise combine it with the materialized views from after a change set's switch.
+func (t *tables) checkDefinitions() error {
+	for _, o := range t.resolved {
+		was, _ := t.definitions.DefinitionOf(t.namespace, o)
+		if is, _ := t.pipelines.Catalog().DefinitionOf(t.namespace, o); is != was {
+			return problem.Hint(problem.Refuse(catalog.ErrStale, "%s was changed while the query was planned", o), "run the query again")
+		}
+	}
+	return nil
 }
 
 // Views implements sqlfile.Listed.

@@ -42,8 +42,6 @@ type Pipelines interface {
 	Module(ctx context.Context, namespace, name string) (planner.Module, bool)
 	ModuleNames(namespace string) []string
 	Views(ctx context.Context, namespace string) ([]pipelines.View, error)
-	// Table returns the statement that defines a persistent table or view, or an empty string if there is none.
-	Table(namespace, name string) string
 	Tables(namespace string) []*catalog.Table
 	HasSecret(namespace, name string) bool
 	// Infer adds the columns that a script leaves to external systems.
@@ -140,7 +138,7 @@ func (s *Service) answer(ctx context.Context, r *request, out *beginning) error 
 		tables.list() // the first query takes the snapshot, even if it reads no view
 	}
 	plan, script, err := s.plan(r, tables)
-	if err != nil {
+	if err = cmp.Or(tables.checkDefinitions(), err); err != nil {
 		return err
 	}
 	if script.Answer != nil || script.Explain {
@@ -312,6 +310,8 @@ type tables struct {
 	usesSecrets bool                   // the planner has looked up a secret
 	checked     *sqlfile.ColumnRecords // nil unless definitions are being checked
 	keys        map[string][]string    // see Key
+	definitions *catalog.State         // nil until a name is resolved
+	resolved    []catalog.Object       // the names that were looked up in it
 }
 
 // Module implements planner.World.

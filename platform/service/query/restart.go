@@ -2,7 +2,7 @@ package query
 
 import weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 
-// mostAttempts is the maximum number of attempts of a query whose checkpoint is deleted while it is being read.
+// mostAttempts is the maximum number of attempts of a query whose checkpoint is deleted, or whose definitions change, while it runs.
 const mostAttempts = 3
 
 // beginning holds back the first response of a query until rows arrive or the query ends. Until then, the query can be

@@ -23,7 +23,6 @@ func (*sweeping) Module(context.Context, string, string) (planner.Module, bool) 
 	return planner.Module{}, false
 }
 func (*sweeping) ModuleNames(string) []string    { return nil }
-func (*sweeping) Table(string, string) string    { return "" }
 func (*sweeping) HasSecret(string, string) bool  { return false }
 func (*sweeping) Tables(string) []*catalog.Table { return nil }
 func (*sweeping) Infer(_ context.Context, _ string, script *frontend.Script, _ pipelines.Inference) (*frontend.Script, error) {

@@ -137,10 +137,13 @@ func (u *ColumnUse) expand(from Table, only []Name) {
 // Whole reports whether the query depends on the number and the order of a table's columns.
 func (u *ColumnUse) Whole(table string) bool { return u.whole[table] }
 
-// Filter returns the columns of a table that the query can depend on.
+// Filter returns the columns of a table that the query can depend on. They are sorted if their order has no effect.
 func (u *ColumnUse) Filter(table string, columns []string) []string {
-	return slices.DeleteFunc(slices.Clone(columns), func(column string) bool {
+	if u.whole[table] {
+		return columns
+	}
+	return slices.DeleteFunc(slices.Sorted(slices.Values(columns)), func(column string) bool {
 		column = strings.ToLower(column)
-		return !u.whole[table] && !u.bare[column] && !u.qualified[table][column]
+		return !u.bare[column] && !u.qualified[table][column]
 	})
 }
