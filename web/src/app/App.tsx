@@ -19,6 +19,7 @@ const Sql = later(() => import('../sql/Sql'))
 const Views = later(() => import('../views/Views'))
 const Lineage = later(() => import('../lineage/Lineage'))
 const Connect = later(() => import('../connections/Connect'))
+const Projects = later(() => import('../projects/Projects'))
 const Modules = later(() => import('../modules/Modules'))
 const ModulePage = later(() => import('../modules/ModulePage'))
 const ScriptEditor = later(() => import('../scripts/ScriptEditor'))
@@ -38,6 +39,7 @@ export function App() {
       <Route path="/n/:namespace/topics">{within(<Topics />)}</Route>
       <Route path="/n/:namespace/views">{within(<Views />)}</Route>
       <Route path="/n/:namespace/lineage">{within(<Lineage />)}</Route>
+      <Route path="/n/:namespace/projects">{within(<Projects />)}</Route>
       <Route path="/n/:namespace/connect">{within(<Connect />)}</Route>
       <Route path="/n/:namespace/sql">{within(<Sql />)}</Route>
       <Route path="/n/:namespace/modules/:name">{within(<ModulePage />)}</Route>

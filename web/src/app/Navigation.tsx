@@ -13,6 +13,7 @@ const sections: [name: string, shown: string, icon: Picture][] = [
   ['topics', 'Topics', 'topics'],
   ['views', 'Views', 'views'],
   ['lineage', 'Lineage', 'lineage'],
+  ['projects', 'Projects', 'projects'],
   ['sql', 'SQL', 'sql'],
   ['script', 'Script editor', 'script'],
   ['functions', 'Functions', 'functions'],

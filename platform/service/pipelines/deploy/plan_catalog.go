@@ -134,11 +134,6 @@ func (s *Service) ModuleNames(namespace string) []string {
 	return s.worldOf(context.Background(), namespace).ModuleNames()
 }
 
-// Table returns the statement that defines a persistent table or view, or an empty string if there is none.
-func (s *Service) Table(namespace, name string) string {
-	return tablesOf(s.Catalog(), namespace)(name)
-}
-
 // Tables lists the persistent tables and views of a namespace.
 func (s *Service) Tables(namespace string) (out []*catalog.Table) {
 	for t := range s.Catalog().Tables(namespace) {
