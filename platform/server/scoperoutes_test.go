@@ -41,7 +41,7 @@ var routeScopes = map[string][]string{
 	},
 	"public": {"/", "GET /{$}", "GET /console/", "/login", "/login/", "GET /livez", "GET /readyz", "GET /healthz", "GET /v1/openapi.json", "/grpc.health.v1.Health/"},
 	"service": {
-		"/weir.v1.AuditService/", "/weir.v1.BackupService/", "/weir.v1.ClusterService/", "/weir.v1.ConnectorService/", "/weir.v1.FunctionService/",
+		"/weir.v1.AuditService/", "/weir.v1.BackupService/", "/weir.v1.ChangeSetService/", "/weir.v1.ClusterService/", "/weir.v1.ConnectorService/", "/weir.v1.FunctionService/",
 		"/weir.v1.ModuleService/", "/weir.v1.ObserveService/", "/weir.v1.PipelineService/", "/weir.v1.QueryService/", "/weir.v1.SavepointService/",
 		"/weir.v1.SecretService/", "/weir.v1.ShadowService/", "/weir.v1.StateService/", "/weir.v1.StoreService/", "/weir.v1.SystemService/",
 		"/weir.v1.TokenService/", "/weir.v1.TopicService/", "/weir.v1.UsageService/", "/weir.v1.VerifyService/", "/weir.v1.WorkerService/",

@@ -2,10 +2,12 @@ package frontend
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -70,6 +72,20 @@ func (s *Script) Copies() (objects []catalog.Object) {
 	return objects
 }
 
+// UsesSameNames reports whether each statement of two stored scripts refers to the same objects.
+func (s *Script) UsesSameNames(other *Script) bool {
+	names := func(script *Script) (all []string) {
+		for _, statement := range script.SQL.Statements {
+			if d := DefinitionOf(statement); d.Kind != "" {
+				all = append(all, fmt.Sprint(d.Kind, " ", d.Name().Text, syntax.Scans(statement)))
+			}
+		}
+		slices.Sort(all)
+		return all
+	}
+	return slices.Equal(names(s), names(other))
+}
+
 // WithoutCopies returns a stored script as its author would submit it for the current catalog. Unlike the original text, it records
 // the columns that its statements have seen, so that they keep their meaning. It keeps the copies of the objects that did not
 // exist, and of topics, whose names can belong to tables by now. renames contains the new names of tables by their old ones.
@@ -85,7 +101,11 @@ func (s *Script) WithoutCopies(meter *budget.Meter, existed func(catalog.Object)
 	own := s.WithMeter(meter).edited(s.SQL.Text[:sections[0].from])
 	local, applied := localTablesAfter(own.SQL.Statements), maps.Clone(renames)
 	maps.DeleteFunc(applied, func(name, _ string) bool { return local.has(name) })
-	out := own.edited(own.SQL.WithRenamedTables(applied))
+	renamed, err := own.SQL.WithRenamedTables(applied, local.has)
+	if err != nil {
+		return nil, problem.Refuse(catalog.ErrInUse, "%w", err)
+	}
+	out := own.edited(renamed)
 	reads, writes := map[string][]string{}, map[string][]string{}
 	for _, c := range sections {
 		var kept []string

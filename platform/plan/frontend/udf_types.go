@@ -104,3 +104,25 @@ func moduleOf(s syntax.Statement) (module string) {
 	}
 	return module
 }
+
+// WithModuleVersions returns the statement of a function or a model with a reference to one version of its module, instead of a
+// path. Ad hoc queries would otherwise use the latest version. versions contains digests by module name.
+func (s *Script) WithModuleVersions(versions map[string]string) string {
+	for _, statement := range s.SQL.Statements {
+		path := moduleOf(statement)
+		name := planner.ModuleName(path)
+		if !pipelinespec.IsModuleFile(path) || versions[name] == "" || len(s.Processes()) > 0 { // a process is upgraded in place
+			continue
+		}
+		var at syntax.Span
+		switch o := statement.(type) {
+		case *syntax.CreateFunction:
+			at = o.As.Span
+		case *syntax.CreateModel:
+			option, _ := o.LocalModule()
+			at = option.Span
+		}
+		return s.SQL.Text[:at.From] + strings.Replace(s.SQL.Text[at.From:], "'"+strings.ReplaceAll(path, "'", "''"), "'"+name+"@"+versions[name], 1)
+	}
+	return s.SQL.Text
+}

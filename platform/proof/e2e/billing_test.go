@@ -91,6 +91,7 @@ func TestTheBillingExampleCorrectsAPrice(t *testing.T) {
 	weir("", "rollback", dir, "--env", "staging")
 	await(totals, "units,cents\n300,100\n1101,500\n")
 	await(charges, "cents\n100\n500\n")
+	await("SELECT rate(1, 0, 0.5) AS cents", "cents\n0\n") // not the latest version of the module
 	await("SELECT COUNT(*) AS n FROM invoices", "n\n1\n")
 
 	weir(event("b", 1, now.Add(2*time.Minute)), "topic", "publish", "usage", "--file", "-", "--key", "account")

@@ -126,6 +126,9 @@ func (p *plan) run(ctx context.Context) error {
 	if err := p.checkReaders(ctx); err != nil {
 		return err
 	}
+	if err := p.checkMovedSinks(ctx); err != nil {
+		return err
+	}
 	if err := p.planTopicDrops(ctx); err != nil {
 		return err
 	}

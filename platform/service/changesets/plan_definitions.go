@@ -49,8 +49,15 @@ func (p *plan) enterDefinitions(ctx context.Context) error {
 			modules := func(name string) (planner.Module, bool) { return p.draft.Module(ctx, p.Namespace, name) }
 			n.definition.Statement = frontend.ParseSQL(nil, n.definition.Statement).Typed(modules).SQL.Text
 		}
-		if n.isDefinition() {
-			all = append(all, n)
+		if kind := n.GetKind(); (kind == frontend.KindFunction || kind == frontend.KindModel) && !n.Dependent {
+			n.definition.Statement = frontend.ParseSQL(nil, n.definition.Statement).WithModuleVersions(p.project.GetModuleVersions())
+		}
+		if !n.isDefinition() {
+			continue
+		}
+		// In a cycle, a dependent precedes the definition that it uses.
+		if all = append(all, n); n.stored != nil && !frontend.SameDefinition(n.stored.Statement, n.definition.Statement) {
+			p.markChanged(n)
 		}
 	}
 	return p.enter(all)

@@ -109,7 +109,11 @@ func (p *plan) addExisting(ctx context.Context) error {
 		case p.owns(id):
 			p.addDefinition(project.Definition{Object: id, View: t.View})
 		default:
-			p.addDefinition(project.Definition{Object: id, View: t.View, Statement: p.withRenames(t)}).Dependent = true
+			statement, err := p.withRenames(t)
+			n := p.addDefinition(project.Definition{Object: id, View: t.View, Statement: statement})
+			if n.Dependent = true; err != nil {
+				p.refuse(n, "", "%v", err)
+			}
 		}
 	}
 	for pipeline := range p.before.Pipelines(p.Namespace) {
@@ -137,21 +141,21 @@ func (p *plan) onlyAdds() bool {
 }
 
 // withRenames returns the statement of a definition after the request's renames.
-func (p *plan) withRenames(t *catalog.Table) string {
+func (p *plan) withRenames(t *catalog.Table) (string, error) {
 	if !t.View || len(p.Renames) == 0 {
-		return t.Statement
+		return t.Statement, nil
 	}
-	text := frontend.ParseSQL(nil, t.Statement).SQL.WithRenamedTables(p.Renames)
+	text, err := frontend.ParseSQL(nil, t.Statement).SQL.WithRenamedTables(p.Renames, func(string) bool { return false })
 	v := frontend.StoredView(text)
 	if text == t.Statement || v == nil {
-		return t.Statement
+		return t.Statement, err
 	}
 	for i, o := range v.Options {
 		if table, ok := strings.CutPrefix(o.Key, syntax.ReadsPrefix); ok && p.Renames[table] != "" {
 			v.Options[i].Key = syntax.ReadsPrefix + p.Renames[table]
 		}
 	}
-	return v.String()
+	return v.String(), nil
 }
 
 // exists reports whether a definition or a materialized view exists after the change set.

@@ -51,6 +51,8 @@ func (p *plan) dropPipeline(ctx context.Context, n *node) error {
 	}
 	if g, err := p.Deploy.Graph(ctx, old); err == nil && pipelines.AnyOperator(g, hasUserState) {
 		n.Losses = append(n.Losses, "the state of its functions is discarded")
+	} else if reason := p.Deploy.Irreplaceable(ctx, old); reason != "" {
+		n.Losses = append(n.Losses, "its state is discarded, and cannot be recomputed, because "+reason)
 	}
 	p.markChanged(n)
 	p.settle(n, dropped)

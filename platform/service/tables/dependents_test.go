@@ -116,3 +116,23 @@ func TestALiteralOfAViewKeepsItsTimeZone(t *testing.T) {
 		t.Fatal(same, err)
 	}
 }
+
+func TestDependentsKeepFollowingAfterARename(t *testing.T) {
+	u, _ := withSales(t)
+	u.wants(soldTable+"; CREATE VIEW v1 AS SELECT net FROM sales; CREATE MATERIALIZED VIEW m AS SELECT SUM(net) AS n FROM v1", "created")
+	u.await("SELECT * FROM m", "n\n110")
+	u.wants("ALTER VIEW v1 RENAME TO v2", "updated pipeline m")
+	u.wants("CREATE OR REPLACE VIEW v2 AS SELECT 10 * net AS net FROM sales", "rebuilt pipeline m")
+	u.wants("SELECT * FROM m", "n\n1100")
+	u.wants("DROP VIEW v2", "would break pipeline m")
+
+	u.wants("CREATE VIEW shadowed AS WITH later AS (SELECT 1 AS one) SELECT city, one FROM sales, later", "created")
+	u.wants("ALTER TABLE sales RENAME TO later", "would break view shadowed (it already uses the new name")
+}
+
+func TestAPlainViewCannotCloseACycle(t *testing.T) {
+	u, _ := withSales(t)
+	u.wants(soldTable+"; CREATE VIEW v AS SELECT net FROM sales; CREATE MATERIALIZED VIEW m AS SELECT net FROM v; CREATE MATERIALIZED VIEW n AS SELECT net FROM m", "created")
+	u.wants("CREATE OR REPLACE VIEW v AS SELECT net + 1 AS net FROM n", "would depend on itself")
+	u.wants("SELECT SUM(net) AS n FROM v", "n\n110")
+}

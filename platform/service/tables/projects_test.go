@@ -1,6 +1,7 @@
 package tables_test
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -96,4 +97,58 @@ func TestACanceledChangeSetChangesNothing(t *testing.T) {
 	u.wants("SELECT * FROM total", "n\n137")
 	u.contains(u.weir("rollback", dir), "change set 1", "applied change set 4")
 	u.wants("SELECT * FROM total", "n\n111")
+}
+
+func TestStateThatCannotBeRecomputedRequiresConsent(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	const (
+		sum   = "CREATE MATERIALIZED VIEW total AS SELECT SUM(net) AS n FROM sales;"
+		other = "CREATE MATERIALIZED VIEW other AS SELECT %s(n) AS n FROM numbers;"
+	)
+	write := func(file, text string) {
+		schema := soldTable + "; CREATE TABLE numbers (n INT) WITH ('connector' = 'topic', 'topic' = 'numbers', 'format' = 'json')"
+		writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {numbers: {}}", "schema.sql", schema, file, text)
+	}
+	write("a.sql", sum+fmt.Sprintf(other, "SUM"))
+	u.contains(u.weir("apply", dir), "applied")
+	u.await("SELECT * FROM total", "n\n110")
+	u.weir("topic", "update", "sold", "--max-age", "100ms")
+	u.await("SELECT COUNT(*) AS n FROM sales", "n\n0")
+
+	write("renamed.sql", sum+fmt.Sprintf(other, "SUM"))
+	u.contains(u.weir("apply", dir), "loss: its state is discarded", "history of source sales is incomplete", "add --accept-loss a")
+	write("a.sql", fmt.Sprintf(other, "MAX"))
+	u.contains(u.weir("apply", dir), "loss: the rows of view total are deleted", "add --accept-loss a")
+	u.wants("SELECT * FROM total", "n\n110")
+	u.contains(u.weir("apply", dir, "--accept-loss", "a"), "applied")
+	u.contains(u.weir("savepoint", "list"), "\ns1 ")
+}
+
+func TestAnAppendOnlyTopicKeepsItsRecords(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	const (
+		view   = "CREATE MATERIALIZED VIEW total AS SELECT %s(net) AS n FROM sales;"
+		insert = "INSERT INTO copy SELECT net FROM sales;"
+	)
+	write := func(files ...string) {
+		schema := soldTable + "; CREATE TABLE copy (net INT) WITH ('connector' = 'topic', 'topic' = 'copy', 'format' = 'json')"
+		writeProject(t, dir, append(files, "weir-project.yaml", shopManifest+"topics: {copy: {}}", "schema.sql", schema)...)
+	}
+	write("a.sql", fmt.Sprintf(view, "SUM"))
+	u.contains(u.weir("apply", dir), "applied")
+	u.await("SELECT * FROM total", "n\n110")
+	write("a.sql", fmt.Sprintf(view, "SUM")+insert)
+	u.contains(u.weir("apply", dir), "sink copy is new, and receives no rows for the input", "applied")
+	u.publish(`{"net":1}`)
+	u.await("SELECT * FROM copy", "net\n1\n1 row")
+
+	write("a.sql", fmt.Sprintf(view, "MAX")+insert)
+	u.contains(u.weir("apply", dir), "keeps the rows that it has received", "applied")
+	u.publish(`{"net":2}`)
+	u.await("SELECT * FROM copy ORDER BY net", "net\n1\n2\n2 rows")
+
+	write("a.sql", fmt.Sprintf(view, "MAX"), "b.sql", insert)
+	u.contains(u.weir("apply", dir), "takes over a destination from pipeline a", "--accept-loss b")
 }

@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"errors"
 	"slices"
 	"strings"
 )
@@ -23,8 +24,9 @@ func replaced(text string, replacements []replacement) string {
 }
 
 // WithRenamedTables returns the text of the script in which queries and INSERT statements refer to tables by their new names.
-// renames contains the new names by the old ones. An old name that qualifies columns becomes an alias.
-func (s *Script) WithRenamedTables(renames map[string]string) string {
+// renames contains the new names by the old ones. An old name that qualifies columns becomes an alias. It returns an error if
+// a new name would refer to a common table expression, or to a table for which isLocal is true.
+func (s *Script) WithRenamedTables(renames map[string]string, isLocal func(string) bool) (string, error) {
 	var replacements []replacement
 	for _, statement := range s.Statements {
 		var embedded Span
@@ -61,5 +63,16 @@ func (s *Script) WithRenamedTables(renames map[string]string) string {
 			}
 		}
 	}
-	return replaced(s.Text, replacements)
+	text := replaced(s.Text, replacements)
+	scans := func(statements []Statement) (n int) {
+		for _, statement := range statements {
+			n += len(scannedTables(statement))
+		}
+		return n
+	}
+	captured := slices.ContainsFunc(replacements, func(r replacement) bool { return isLocal(strings.Trim(r.text, "`\"")) })
+	if captured || len(replacements) > 0 && scans(s.Edited(text).Statements) != scans(s.Statements) {
+		return "", errors.New("it already uses the new name for one of its own tables")
+	}
+	return text, nil
 }

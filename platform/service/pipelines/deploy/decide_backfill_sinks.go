@@ -66,7 +66,8 @@ func (s *Service) prepareSink(ctx context.Context, b *rebuild, o outcome) error 
 		d.KeepLateRows, past.keysRepeat = past.windows, past.keysRepeat && d.Upsert
 	}
 	stale := past.doubt != "" && (d == nil || !past.keysRepeat)
-	if exact := d != nil && !d.Upsert && !stale; b.explicit && o.topic() != "" && !exact && !o.leftovers {
+	keepsPast := b.intent != nil && !b.intent.Rebuild && !maintained && o.fate == continued
+	if exact := d != nil && !d.Upsert && !stale; b.explicit && o.topic() != "" && !exact && !o.leftovers && !keepsPast {
 		readers, err := s.renewTopic(ctx, b, o)
 		if err != nil && (!maintained || !errors.As(err, new(*obstacle))) {
 			return err

@@ -74,8 +74,15 @@ type Intent struct {
 // which the result lists. It returns nil if the pipeline is unchanged.
 func (d *Draft) Plan(ctx context.Context, in *Intent) (*Change, error) {
 	first, err := d.compareIntent(ctx, in, &weirv1.ApplyPipelineRequest{})
-	if err != nil || first.old != nil && !in.Rebuild && first.sameComputation() && first.sameSettings() {
+	if err != nil {
 		return nil, err
+	}
+	if first.old != nil && !in.Rebuild && first.sameComputation() && first.sameSettings() {
+		// The stored script determines what the pipeline follows later, so it has to use the same names.
+		stored, err := d.StoredText(ctx, first.old.Current.Graph, first.old.Current.Spec)
+		if err != nil || first.old.Current.Spec == first.spec || frontend.Parse(nil, stored).UsesSameNames(first.script) {
+			return nil, err
+		}
 	}
 	if err := d.checkIdle(first); err != nil {
 		return nil, err
@@ -139,7 +146,7 @@ func (d *Draft) choose(ctx context.Context, in *Intent, first *comparison) (*Cha
 	if backfills && (refusal == nil || isRefusal(refusal)) {
 		var rebuilt *decision
 		if rebuilt, refusal = d.decideIntent(ctx, in, &weirv1.ApplyPipelineRequest{Backfill: true}); refusal == nil {
-			return &Change{decision: rebuilt, Losses: rebuilt.replacedTopics()}, nil
+			return &Change{decision: rebuilt, Losses: d.backfillLosses(ctx, rebuilt)}, nil
 		}
 	}
 	switch {
@@ -153,7 +160,10 @@ func (d *Draft) choose(ctx context.Context, in *Intent, first *comparison) (*Cha
 	if err != nil {
 		return nil, err
 	}
-	return &Change{decision: accepted, Losses: append(accepted.losses(refusal), accepted.replacedTopics()...)}, nil
+	if in.Rebuild && first.old != nil && accepted.backfill == nil { // consent would apply it in place
+		return nil, refusal
+	}
+	return &Change{decision: accepted, Losses: append(accepted.losses(refusal), d.backfillLosses(ctx, accepted)...)}, nil
 }
 
 func (d *Draft) decideIntent(ctx context.Context, in *Intent, r *weirv1.ApplyPipelineRequest) (*decision, error) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/connectors/viewsource"
+	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/frontend"
@@ -69,6 +69,9 @@ func (c *Change) Details() (lines []string) {
 		for _, o := range b.outcomes {
 			lines = append(lines, o.name+" "+b.describe(o))
 		}
+		for _, name := range slices.Concat(b.removedResults(view.Kind), b.removedResults(sink.Kind)) {
+			lines = append(lines, name+" is removed")
+		}
 		return append(lines, "reads the history of "+inputsOf(d.Graph))
 	case d.old == nil:
 		for _, r := range resultsOf(d.Graph) {
@@ -77,6 +80,11 @@ func (c *Change) Details() (lines []string) {
 		return append(lines, "reads "+inputsOf(d.Graph))
 	}
 	lines = slices.Clone(d.changes.GetGraph())
+	for _, o := range d.outcomes {
+		if o.fate == added && o.appendOnly() && slices.ContainsFunc(o.input.Sources, d.hasRead) {
+			lines = append(lines, o.name+" is new, and receives no rows for the input that the pipeline has already read")
+		}
+	}
 	if slices.ContainsFunc(d.states, func(s *weirv1.StateChange) bool { return s.GetKind() == weirv1.StateChange_KIND_DROPPED }) {
 		return append(lines, "keeps the state that is not listed as a loss")
 	}
@@ -109,37 +117,6 @@ func (b *rebuild) describe(o outcome) string {
 		return reason + ", and receives the rows that differ"
 	}
 	return reason + ", and keeps the rows that it has received"
-}
-
-// replacedTopics describes the append-only topics whose records a backfill deletes.
-func (d *decision) replacedTopics() (losses []string) {
-	if d.backfill == nil {
-		return nil
-	}
-	for _, o := range d.backfill.outcomes {
-		if _, name, _ := strings.Cut(o.topic(), "/"); d.backfill.Topics[o.ID] != "" && !o.maintained {
-			losses = append(losses, "the records of topic "+name+" would be replaced with recomputed ones")
-		}
-	}
-	return losses
-}
-
-// losses describes what a decision with consent loses. refusal is the error of the same request without consent, which names only
-// the first loss.
-func (d *decision) losses(refusal error) []string {
-	reason := problem.Message(refusal)
-	for _, verb := range []string{"apply", "create", "backfill"} {
-		for _, separator := range []string{": ", ", because "} {
-			reason = strings.TrimPrefix(reason, "cannot "+verb+" pipeline "+d.name()+separator)
-		}
-	}
-	losses := []string{reason}
-	for _, s := range d.states {
-		if k := s.GetKind(); k == weirv1.StateChange_KIND_DROPPED && !strings.Contains(reason, lostState(s)) {
-			losses = append(losses, lostState(s)+" is discarded")
-		}
-	}
-	return slices.Compact(losses)
 }
 
 // Prepare stores the objects of a change, and returns its command, after those that have to precede the change set. With early, a
