@@ -27,6 +27,8 @@ func TestClientLibrariesWork(t *testing.T) {
 		"psycopg":       {python, "use_psycopg.py"},
 		"asyncpg":       {python, "use_asyncpg.py"},
 		"SQLAlchemy":    {python, "use_sqlalchemy.py"},
+		"Django":        {python, "use_django.py"},
+		"Sequelize":     {"node", "use_sequelize.cjs"},
 		"node-postgres": {"node", "use_pg.cjs"},
 		"JDBC":          {"java", "-XX:TieredStopAtLevel=1", "-cp", filepath.Join(clients, "jdbc/postgresql.jar"), "UseJdbc.java"},
 	} {

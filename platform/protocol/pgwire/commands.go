@@ -212,7 +212,9 @@ func (c *session) set(values []string) error {
 	}
 	name, values := values[0], values[1:]
 	if strings.EqualFold(name, "TIME") && len(values) > 0 && strings.EqualFold(values[0], "ZONE") {
-		name, values = "timezone", values[1:]
+		if name, values = "timezone", values[1:]; len(values) > 1 && strings.EqualFold(values[0], "INTERVAL") {
+			values = []string{zoneWithOffset(values[1])}
+		}
 	}
 	if len(values) > 0 && strings.EqualFold(values[0], "TO") {
 		values = values[1:]

@@ -17,13 +17,13 @@ type fetching struct {
 	rows   int // 0 means all rows
 }
 
-// declare creates a cursor, which is closed when its transaction ends.
+// declare creates a cursor, which is closed when its transaction ends, unless it is declared WITH HOLD.
 func (c *session) declare(s *dialect.Statement, arguments []syntax.Argument) (*meaning, error) {
-	name, query := s.Cursor()
+	name, query, held := s.Cursor()
 	switch {
 	case query == nil:
 		return nil, &refusal{code: syntaxError, text: "DECLARE requires a query", hint: "use DECLARE name CURSOR FOR SELECT …"}
-	case c.transaction != within:
+	case c.transaction != within && !held:
 		return nil, &refusal{code: noTransaction, text: "DECLARE CURSOR can only be used in transaction blocks", hint: "start a transaction with BEGIN"}
 	case len(c.portals) >= MaxPrepared:
 		return nil, &refusal{code: overLimit, text: fmt.Sprintf("the connection has reached the limit of %d portals and cursors", MaxPrepared)}
@@ -33,7 +33,15 @@ func (c *session) declare(s *dialect.Statement, arguments []syntax.Argument) (*m
 		return nil, err
 	}
 	return &meaning{tag: "DECLARE CURSOR", command: func() error {
-		return c.addPortal(name, &portal{prepared: &prepared{}, meaning: asked, size: len(query.Text)})
+		p := &portal{prepared: &prepared{}, meaning: asked, size: len(query.Text), held: held}
+		if err := c.addPortal(name, p); err != nil || !held {
+			return err
+		}
+		_, err := c.begun(p) // a later transaction must not determine its rows
+		if err != nil {
+			c.dropPortal(name)
+		}
+		return err
 	}}, nil
 }
 

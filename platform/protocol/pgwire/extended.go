@@ -41,7 +41,8 @@ type portal struct {
 	formats []int16
 	answer  *answer // nil until execution starts
 	done    bool
-	size    int // bytes of its statement, its parameters and its buffered rows
+	held    bool // it is a cursor that outlives its transaction
+	size    int  // bytes of its statement, its parameters and its buffered rows
 }
 
 func (p *portal) close() { p.answer.close() }
@@ -49,6 +50,15 @@ func (p *portal) close() { p.answer.close() }
 func (c *session) dropPortals() {
 	for name := range c.portals {
 		c.dropPortal(name)
+	}
+}
+
+// dropTransactionPortals closes the portals that end with their transaction.
+func (c *session) dropTransactionPortals() {
+	for name, p := range c.portals {
+		if !p.held {
+			c.dropPortal(name)
+		}
 	}
 }
 
@@ -115,6 +125,8 @@ func (c *session) parse(m *pgproto3.Parse) error {
 			if i < len(m.ParameterOIDs) && m.ParameterOIDs[i] != 0 {
 				oid = m.ParameterOIDs[i]
 				p.casts[i] = castOf(oid)
+			} else if kind == intervalType.Name {
+				oid, p.casts[i] = pgtype.IntervalOID, intervalType
 			} else if ambiguous[i] { // a parameter has one type in the whole statement
 				p.casts[i] = castOf(oid)
 			}
@@ -131,9 +143,13 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	return nil
 }
 
+// intervalType is the type of a parameter that becomes an interval literal, so it cannot be NULL.
+var intervalType = syntax.Type{Name: "INTERVAL"}
+
 // parameterCasts maps the OIDs of parameter types to Weir's types. A value of any other type is read as a string literal.
 var parameterCasts = map[uint32]syntax.Type{
-	pgtype.BoolOID: {Name: "BOOLEAN"}, pgtype.ByteaOID: {Name: "BYTES"}, pgtype.Int2OID: {Name: "SMALLINT"}, pgtype.Int4OID: {Name: "INT"}, pgtype.Int8OID: {Name: "BIGINT"},
+	pgtype.IntervalOID: intervalType,
+	pgtype.BoolOID:     {Name: "BOOLEAN"}, pgtype.ByteaOID: {Name: "BYTES"}, pgtype.Int2OID: {Name: "SMALLINT"}, pgtype.Int4OID: {Name: "INT"}, pgtype.Int8OID: {Name: "BIGINT"},
 	pgtype.Float4OID: {Name: "FLOAT"}, pgtype.Float8OID: {Name: "DOUBLE"}, pgtype.NumericOID: {Name: "DECIMAL"}, pgtype.DateOID: {Name: "DATE"},
 	pgtype.TimeOID: {Name: "TIME", Precision: []int{6}}, pgtype.TimestampOID: {Name: "TIMESTAMP", Precision: []int{6}}, pgtype.TimestamptzOID: {Name: "TIMESTAMP_LTZ", Precision: []int{6}},
 }
@@ -226,7 +242,9 @@ func (c *session) describe(m *pgproto3.Describe) (*meaning, string, error) {
 	}
 	samples := make([]syntax.Argument, len(p.casts))
 	for i, cast := range p.casts {
-		samples[i] = syntax.Argument{Null: true, Type: cast}
+		if samples[i] = (syntax.Argument{Null: true, Type: cast}); cast.Name == intervalType.Name {
+			samples[i].Null, samples[i].Text = false, "0 seconds"
+		}
 	}
 	asked, err := c.admitted(p.statement, samples)
 	if err != nil {

@@ -265,7 +265,7 @@ func (c *session) serve() error {
 		case *pgproto3.Sync:
 			skips = false
 			if c.transaction == idle {
-				c.dropPortals()
+				c.dropTransactionPortals()
 			}
 			err = c.ready()
 		case *pgproto3.Flush:

@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -102,4 +103,16 @@ func (s settings) quiet() bool {
 		return true
 	}
 	return false
+}
+
+// zoneWithOffset returns the name of the zone with a fixed offset of whole hours, such as +02:00. It returns other strings unchanged.
+func zoneWithOffset(offset string) string {
+	hours, err := strconv.Atoi(strings.TrimSuffix(offset, ":00"))
+	switch {
+	case err != nil || !strings.HasSuffix(offset, ":00"):
+		return offset
+	case hours == 0:
+		return "UTC"
+	}
+	return fmt.Sprintf("Etc/GMT%+d", -hours) // these names have the opposite sign
 }

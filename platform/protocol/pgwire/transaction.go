@@ -33,7 +33,7 @@ func (c *session) controlTransaction(tag string, words []string) error {
 		return c.controlSavepoint(tag, words)
 	case tag == "COMMIT", tag == "ROLLBACK":
 		c.endTransaction(tag == "COMMIT" && c.transaction != failed)
-		c.dropPortals()
+		c.dropTransactionPortals()
 	}
 	return nil
 }

@@ -77,7 +77,7 @@ func (s *Statement) tree() syntax.Statement {
 	}
 	s.analyzed = true
 	source := s.Source
-	if _, query := s.Cursor(); query != nil {
+	if _, query, _ := s.Cursor(); query != nil {
 		source = query
 	}
 	if parsed, err := source.Parse(nil); err == nil {

@@ -138,7 +138,7 @@ func refuse(at syntax.Node, hint, format string, args ...any) *syntax.Error {
 // synonyms are aliases of functions.
 var synonyms = map[string]string{
 	"CHARACTER_LENGTH": "CHAR_LENGTH", "LENGTH": "CHAR_LENGTH", "SUBSTR": "SUBSTRING", "CEILING": "CEIL", "POW": "POWER", "LCASE": "LOWER", "UCASE": "UPPER",
-	"NOW": "CURRENT_TIMESTAMP", "CURRENT_ROW_TIMESTAMP": "CURRENT_TIMESTAMP", "LOCALTIME": "CURRENT_TIME", "SHA": "SHA1", "REGEXP_LIKE": "REGEXP", "RLIKE": "REGEXP", "TO_TIMESTAMP_NTZ": "TO_TIMESTAMP",
+	"NOW": "CURRENT_TIMESTAMP", "STATEMENT_TIMESTAMP": "CURRENT_TIMESTAMP", "CURRENT_ROW_TIMESTAMP": "CURRENT_TIMESTAMP", "LOCALTIME": "CURRENT_TIME", "SHA": "SHA1", "REGEXP_LIKE": "REGEXP", "RLIKE": "REGEXP", "TO_TIMESTAMP_NTZ": "TO_TIMESTAMP",
 }
 
 // shorthands are functions that extract a field of a time.

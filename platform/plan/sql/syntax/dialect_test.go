@@ -149,7 +149,7 @@ func FuzzDialects(f *testing.F) {
 					}
 				}
 				s.Values()
-				if _, query := s.Cursor(); query != nil {
+				if _, query, _ := s.Cursor(); query != nil {
 					sources = append(sources, query)
 				}
 				if c, err := s.Copy(); err == nil {

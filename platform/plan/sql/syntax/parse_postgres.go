@@ -103,7 +103,9 @@ func (p *parser) parameter() Expr {
 	if a.Type.Name == "" {
 		return value
 	}
-	a.Type.Span = t.Span
+	if a.Type.Span = t.Span; a.Type.Name == "INTERVAL" {
+		return p.cast(t.Span, value, a.Type, false)
+	}
 	return &Cast{expression: expression{t.Span}, Value: value, Type: a.Type}
 }
 
@@ -156,7 +158,41 @@ func (p *parser) cast(at Span, value Expr, t Type, try bool) Expr {
 			return sum
 		}
 	}
+	if p.dialect == PostgreSQL && t.Name == "INTERVAL" && t.Precision == nil && isIntervalLiteral(value) {
+		return value
+	}
 	return &Cast{expression: expression{at}, Value: value, Type: t, Try: try}
+}
+
+// isIntervalLiteral reports whether an expression has the form that intervalTerms returns.
+func isIntervalLiteral(e Expr) bool {
+	if sum, ok := e.(*Call); ok && sum.Operator && sum.Name.Text == "+" && len(sum.Args) == 2 {
+		return isIntervalLiteral(sum.Args[0]) && isIntervalLiteral(sum.Args[1])
+	}
+	l, ok := e.(*Literal)
+	return ok && l.Kind == "INTERVAL"
+}
+
+// clockPart matches the end of an interval such as 2 days 01:30:00.5, which is how drivers send a duration.
+var clockPart = lazyregexp.New(`(?:^|\s)(-?)(\d+):([0-5]\d):([0-5]\d(?:\.\d+)?)\s*$`)
+
+// intervalParts divides an interval into counts and units.
+func intervalParts(s string) []string {
+	m := clockPart.FindStringSubmatch(s)
+	if m == nil {
+		return strings.Fields(numberAndUnit.ReplaceAllString(s, "$1 $2 "))
+	}
+	parts := strings.Fields(numberAndUnit.ReplaceAllString(strings.TrimSuffix(s, m[0]), "$1 $2 "))
+	for i, unit := range []string{"HOUR", "MINUTE", "SECOND"} {
+		count := m[2+i]
+		if strings.Contains(count, ".") {
+			count = strings.TrimSuffix(strings.TrimRight(count, "0"), ".")
+		}
+		if strings.Trim(count, "0") != "" || unit == "SECOND" && len(parts) == 0 {
+			parts = append(parts, m[1]+count, unit)
+		}
+	}
+	return parts
 }
 
 // numberAndUnit matches the parts of an interval such as 1h30m.
@@ -171,7 +207,7 @@ var shortUnits = map[string]string{
 // intervalTerms returns the literal for a string such as '5 minutes', or the sum of several for '1 day 2 hours'. It returns
 // nil if the string has another form.
 func intervalTerms(at Span, s string) (sum Expr) {
-	parts := strings.Fields(numberAndUnit.ReplaceAllString(s, "$1 $2 "))
+	parts := intervalParts(s)
 	if len(parts)%2 != 0 || len(parts) > 2*len(intervalUnits) {
 		return nil
 	}
@@ -180,7 +216,11 @@ func intervalTerms(at Span, s string) (sum Expr) {
 		if long := shortUnits[unit]; long != "" {
 			unit = long
 		}
-		if unit = strings.TrimSuffix(unit, "S"); !intervalUnits[unit] && unit != "WEEK" || strings.Trim(strings.TrimPrefix(count, "-"), "0123456789") != "" {
+		digits := strings.TrimPrefix(count, "-")
+		if unit = strings.TrimSuffix(unit, "S"); unit == "SECOND" {
+			digits = strings.Replace(digits, ".", "", 1)
+		}
+		if !intervalUnits[unit] && unit != "WEEK" || strings.Trim(digits, "0123456789") != "" {
 			return nil
 		}
 		if term := (&Literal{expression: expression{at}, Kind: "INTERVAL", Text: count, Unit: unit}); sum == nil {

@@ -16,22 +16,24 @@ func (s *Source) Values() (out []string) {
 	return out
 }
 
-// Cursor returns the name and the query of DECLARE name [options] CURSOR [options] FOR query. The query is nil for other
-// statements.
-func (s *Source) Cursor() (name string, query *Source) {
+// Cursor returns the name and the query of DECLARE name [options] CURSOR [options] FOR query, and whether it has the option
+// WITH HOLD. The query is nil for other statements.
+func (s *Source) Cursor() (name string, query *Source, held bool) {
 	p := s.parser()
 	if !p.eat("DECLARE") || p.here().kind != word && p.here().kind != quoted {
-		return "", nil
+		return "", nil, false
 	}
 	name = p.advance().text
 	for _, keyword := range []string{"CURSOR", "FOR"} {
 		for !p.eat(keyword) {
-			if p.advance().kind == atEnd {
-				return "", nil
+			if p.eat("WITH", "HOLD") {
+				held = true
+			} else if p.advance().kind == atEnd {
+				return "", nil, false
 			}
 		}
 	}
-	return name, s.part(p.at, len(s.tokens)-1)
+	return name, s.part(p.at, len(s.tokens)-1), held
 }
 
 // Copy is COPY … TO STDOUT: a query and its output format.

@@ -412,3 +412,4 @@ to_timestamp('2026-02-30', 'YYYY-MM-DD')
 to_timestamp('2026-02-03 13', 'YYYY-MM-DD HH')
 to_char(ts, ''), to_char(at, 'YYYY-MM-DD"T"HH24:MI:SSOF "a \"day\"" é'), to_char(day, NULL)
 SET TIME ZONE 'UTC'
+SELECT k, ts + '1:30:00.500000'::interval, ts - interval '-1 day 23:00:05', ts + '2 days -01:05:09.25'::interval, ts + '0:00:00'::interval FROM v ORDER BY k

@@ -79,6 +79,11 @@ func (s *Service) prepareSink(ctx context.Context, b *rebuild, o outcome) error 
 			b.Differences = append(b.Differences, *d)
 			return b.reportConsumers(o, readers, "could keep stale rows: "+past.doubt)
 		}
+		if err == nil && len(readers) > 0 && o.continuesDestination() && s.completeness.Diverged(ctx, b.old, previous.ID) {
+			if err := b.reportConsumers(o, readers, "could keep stale rows, because the topic may not match the pipeline's state"); err != nil {
+				return err
+			}
+		}
 	}
 	if incomparable != nil {
 		return &obstacle{reason: fmt.Sprintf("%s cannot be updated: %v", o.name, incomparable), hint: "write to a new table or topic, or add --allow-dropped-state to apply the change to new input only"}

@@ -56,7 +56,9 @@ func WithModuleVersions(ctx context.Context, versions map[string]string) context
 // Module returns the version of a module that name@sha256:<hex> or the request identifies. Otherwise, it returns the
 // version that a retained revision uses, or else the latest one.
 func (w *world) Module(name string) (planner.Module, bool) {
-	if m, ok := pipelines.LocalModule(w.ctx(), func(m planner.Module) bool { return m.Name == name || m.Name+"@"+m.Digest == name }); ok {
+	if m, ok := pipelines.LocalModule(w.ctx(), func(m planner.Module) bool {
+		return m.Name == name || m.Name+"@"+m.Digest == strings.Replace(name, "@sha256:", "@", 1)
+	}); ok {
 		return m, true
 	}
 	name, version, pinned := strings.Cut(name, "@")

@@ -1,5 +1,5 @@
 """Queries the table v with psycopg, in text and binary format."""
-from datetime import date, datetime, timezone
+from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 
 import psycopg
@@ -13,6 +13,8 @@ with psycopg.connect() as conn:
         assert rows == [("a",), ("b",)], rows
         row = cur.execute("SELECT avg(n), array_agg(g) FROM v WHERE n BETWEEN %s AND %s", [0.5, 2]).fetchone()
         assert row == (Decimal("1.5"), ["x", "x"]), row
+        row = cur.execute("SELECT at - %s FROM v WHERE k = 'a'", [timedelta(days=-1, hours=2, seconds=3)]).fetchone()
+        assert row == (datetime(2026, 12, 26, 7, 59, 57, tzinfo=timezone.utc),), row
     with conn.cursor("named") as cur:
         assert len(cur.execute("SELECT k FROM v").fetchall()) == 6
     try:
