@@ -59,7 +59,7 @@ var inert = lazyregexp.New(`^(?:[\w./@:]|-\w)*$`)
 func substituteYAML(text string, values map[string]syntax.Value) (string, *syntax.Error) {
 	var doc yaml.Node
 	if !syntax.Variable.MatchString(text) || yaml.Unmarshal([]byte(text), &doc) != nil {
-		return text, nil // the parser of pipeline files reports the error
+		return text, nil //nolint:nilerr // the parser of pipeline files reports the error
 	}
 	whole := map[int]*yaml.Node{}
 	findVariables(&doc, text, whole)
