@@ -3,6 +3,7 @@ package views
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -53,6 +54,9 @@ func (s *Service) holdLocally(ctx, life context.Context, all []*catalog.Pipeline
 	}
 	waiting.Wait()
 	held := newHeld()
+	if len(all) > 1 && slices.ContainsFunc(all, s.wasReplaced) {
+		return held, errRedefined
+	}
 	for i, group := range groups {
 		if errors.Is(errs[i], errRedefined) {
 			return held, errs[i]
@@ -62,4 +66,11 @@ func (s *Service) holdLocally(ctx, life context.Context, all []*catalog.Pipeline
 		}
 	}
 	return held, err
+}
+
+// wasReplaced reports whether a backfill has taken over from a pipeline since it was listed. The readers of its views then follow
+// the successor, so they can be ahead of it although they appear unrelated.
+func (s *Service) wasReplaced(listed *catalog.Pipeline) bool {
+	now, ok := s.options.Node.View().Pipeline(listed.UID)
+	return !ok || now.Succeeded
 }
