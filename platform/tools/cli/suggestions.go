@@ -28,10 +28,10 @@ var others = map[string]map[string]string{
 	},
 	"module": {"upload": "push FILE.wasm", "create": "push FILE.wasm", "add": "push FILE.wasm", "apply": "push FILE.wasm"},
 	"weir": {
-		"apply": "pipeline apply FILE", "deploy": "pipeline apply FILE", "diff": "pipeline diff FILE", "validate": "pipeline validate FILE",
+		"deploy": "apply, or for one file: weir pipeline apply FILE", "validate": "pipeline validate FILE",
 		"status": "pipeline status NAME", "describe": "pipeline status NAME", "get": "pipeline list", "list": "pipeline list", "ps": "pipeline list", "ls": "pipeline list",
 		"start": "server --data-dir DIR, or for a pipeline: weir pipeline resume NAME", "restart": "pipeline stop NAME, then: weir pipeline resume NAME",
-		"resume": "pipeline resume NAME", "stop": "pipeline stop NAME", "cancel": "pipeline stop NAME", "delete": "pipeline delete NAME", "logs": "pipeline logs NAME", "rescale": "pipeline rescale NAME --parallelism N", "rollback": "pipeline rollback NAME",
+		"resume": "pipeline resume NAME", "stop": "pipeline stop NAME", "cancel": "pipeline stop NAME", "delete": "pipeline delete NAME", "logs": "pipeline logs NAME", "rescale": "pipeline rescale NAME --parallelism N",
 		"consume": "topic read NAME --from start", "read": "topic read NAME --from start", "subscribe": "topic read NAME",
 		"produce": "topic publish NAME --file FILE", "publish": "topic publish NAME --file FILE", "send": "topic publish NAME --file FILE",
 		"push": "module push FILE.wasm", "build": "test, which rebuilds changed modules", "serve": "server --data-dir DIR", "call": "function call ADDRESS --json VALUE", "query": "sql",
@@ -77,8 +77,12 @@ func subcommand(of *cobra.Command, name string) string {
 
 // plainFile returns the hint for -f before a file that the command takes as an argument.
 func plainFile(cmd *cobra.Command, err error) string {
-	if strings.HasSuffix(cmd.Use, " FILE") && (strings.Contains(err.Error(), "'f' in -f") || strings.Contains(err.Error(), "unknown flag: --file")) {
+	switch {
+	case !strings.Contains(err.Error(), "'f' in -f") && !strings.Contains(err.Error(), "unknown flag: --file"):
+	case strings.HasSuffix(cmd.Use, " FILE"):
 		return "pass the file as an argument: " + cmd.CommandPath() + " FILE"
+	case cmd.Use == "apply [DIR]" || cmd.Use == "diff [DIR]":
+		return "pass the directory of a project as an argument, or for one file, use: weir pipeline " + cmd.Name() + " FILE"
 	}
 	return ""
 }
