@@ -33,7 +33,7 @@ func (c *session) declare(s *dialect.Statement, arguments []syntax.Argument) (*m
 		return nil, err
 	}
 	return &meaning{tag: "DECLARE CURSOR", command: func() error {
-		p := &portal{prepared: &prepared{}, meaning: asked, size: len(query.Text), held: held}
+		p := &portal{prepared: &prepared{}, meaning: asked, size: len(query.Text), held: held, pending: c.transaction == within}
 		if err := c.addPortal(name, p); err != nil || !held {
 			return err
 		}

@@ -42,6 +42,7 @@ type portal struct {
 	answer  *answer // nil until execution starts
 	done    bool
 	held    bool // it is a cursor that outlives its transaction
+	pending bool // the transaction that has declared it has not committed yet
 	size    int  // bytes of its statement, its parameters and its buffered rows
 }
 
@@ -54,11 +55,12 @@ func (c *session) dropPortals() {
 }
 
 // dropTransactionPortals closes the portals that end with their transaction.
-func (c *session) dropTransactionPortals() {
+func (c *session) dropTransactionPortals(committed bool) {
 	for name, p := range c.portals {
-		if !p.held {
+		if !p.held || p.pending && !committed {
 			c.dropPortal(name)
 		}
+		p.pending = false
 	}
 }
 

@@ -144,6 +144,8 @@ func TestMessagesAreAnsweredInOrder(t *testing.T) {
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "SELECT 1"}}, "25P02 E"},
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "ROLLBACK"}}, "ROLLBACK I"},
 		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "DECLARE c CURSOR FOR SELECT 1"}}, "25P01 I"},
+		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "BEGIN; DECLARE c CURSOR WITH HOLD FOR SELECT 1; ROLLBACK; FETCH c"}}, "BEGIN DECLARE-CURSOR ROLLBACK 34000 I"},
+		{[]pgproto3.FrontendMessage{&pgproto3.Query{String: "BEGIN; DECLARE c CURSOR WITH HOLD FOR SELECT 1; COMMIT; BEGIN; ROLLBACK; FETCH c"}}, "BEGIN DECLARE-CURSOR COMMIT BEGIN ROLLBACK RowDescription 1 FETCH-1 I"},
 	} {
 		for _, m := range c.ask {
 			f.Send(m)

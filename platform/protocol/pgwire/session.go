@@ -265,7 +265,7 @@ func (c *session) serve() error {
 		case *pgproto3.Sync:
 			skips = false
 			if c.transaction == idle {
-				c.dropTransactionPortals()
+				c.dropTransactionPortals(true)
 			}
 			err = c.ready()
 		case *pgproto3.Flush:

@@ -32,8 +32,9 @@ func (c *session) controlTransaction(tag string, words []string) error {
 	case tag == "SAVEPOINT", tag == "RELEASE", tag == "ROLLBACK" && partial:
 		return c.controlSavepoint(tag, words)
 	case tag == "COMMIT", tag == "ROLLBACK":
-		c.endTransaction(tag == "COMMIT" && c.transaction != failed)
-		c.dropTransactionPortals()
+		committed := tag == "COMMIT" && c.transaction != failed
+		c.endTransaction(committed)
+		c.dropTransactionPortals(committed)
 	}
 	return nil
 }

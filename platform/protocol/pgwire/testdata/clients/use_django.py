@@ -25,5 +25,6 @@ rows = Sample.objects.order_by("k")
 assert [(row.k, rows.filter(n=row.n).count()) for row in rows.filter(n__gt=1).iterator(chunk_size=1)] == [("b", 1), ("c", 2), ("d", 2)]
 later = rows.annotate(later=models.F("at") + timedelta(minutes=90, milliseconds=500)).get(pk="a").later
 assert later == datetime(2026, 12, 25, 11, 30, 0, 500_000, tzinfo=UTC), later
-assert rows.filter(at__gt=Now() - timedelta(hours=20), at__lt=Now() - timedelta(hours=21)).count() == 0
+earlier = rows.annotate(earlier=Now() - timedelta(hours=20)).get(pk="a").earlier
+assert abs(datetime.now(UTC) - timedelta(hours=20) - earlier) < timedelta(minutes=30), earlier
 assert rows.aggregate(total=models.Sum("n")) == {"total": 3999999996}
