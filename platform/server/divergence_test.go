@@ -107,3 +107,29 @@ func TestABackfillToARenamedTableRequiresConsent(t *testing.T) {
 	r.mustApply(renamed, nil)
 	r.await("counts=0/0/0?")
 }
+
+func TestRebuildingADivergedTopicRequiresConsentForItsReaders(t *testing.T) {
+	t.Parallel()
+	r := startIncompleteRig(t)
+	r.cli("topic", "create", "keyed")
+	tables := eventsTable + r.sinkTables()
+	script := editingSettings + tables + "INSERT INTO keyed_topic SELECT k, COUNT(*), SUM(v) FROM events GROUP BY k;"
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil)
+	r.check(r.pipelines.ApplyPipeline(r.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{
+		File: "SET 'pipeline.name' = 'reader';" + tables + "CREATE MATERIALIZED VIEW keys AS SELECT COUNT(*) AS n FROM keyed_topic;",
+	})))
+	r.publish("events", 0, `{"k":1,"v":5}`)
+	r.until("SELECT n FROM keys", []string{"[1]"})
+	r.cli("savepoint", "create", "p")
+	r.publish("events", 0, `{"k":2,"v":5}`)
+	r.until("SELECT n FROM keys", []string{"[2]"})
+	r.cli("pipeline", "restore", "p", "--at", "0s ago", "--allow-duplicates")
+	r.expect("keyed_topic=0/0/0?")
+	r.publish("events", 0, `{"k":3,"v":5}`) // a backfill requires a checkpoint after the restore
+	r.until("SELECT n FROM keys", []string{"[3]"})
+
+	if _, err := r.apply(&weirv1.ApplyPipelineRequest{File: script, Backfill: true}, nil); err == nil || !strings.Contains(err.Error(), "(pipeline reader) could keep stale rows") {
+		t.Fatal(err)
+	}
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: script, Backfill: true, AllowDroppedState: true}, nil)
+}
