@@ -48,6 +48,14 @@ func (s *Script) StoredForm(d *Definition, zone string, like func(syntax.Name) (
 	return "CREATE " + keywords + " " + s.SQL.Text[d.Name().From:d.Statement.At().To], CheckStoredOptions(d.Kind, options)
 }
 
+// ZoneAfter returns the time zone of a session after a statement. zone is the time zone before it.
+func ZoneAfter(statement syntax.Statement, zone string) string {
+	if set, ok := statement.(*syntax.Set); ok && set.Option.Key == "table.local-time-zone" {
+		return set.Option.Value
+	}
+	return zone
+}
+
 // CheckStoredOptions rejects the options of a persistent object if they contain a literal credential.
 func CheckStoredOptions(kind string, options []syntax.Option) error {
 	if o := sqlfile.PlainSecret(options); o != nil {

@@ -60,6 +60,7 @@ type Project struct {
 type written struct {
 	*frontend.Definition
 	file   string
+	zone   string
 	script *frontend.Script
 }
 
@@ -79,7 +80,7 @@ func Parse(meter *budget.Meter, files []File) (*Project, error) {
 		p.addScript(meter, f.Path, script)
 	}
 	for _, w := range p.written {
-		statement, err := w.script.StoredForm(w.Definition, "", p.like(1))
+		statement, err := w.script.StoredForm(w.Definition, w.zone, p.like(1))
 		if bad, ok := errors.AsType[*syntax.Error](err); ok {
 			p.reject(w.file, w.script.ProblemAt(bad))
 			continue
@@ -136,7 +137,9 @@ func (p *Project) addScript(meter *budget.Meter, file string, script *frontend.S
 	}
 	var persistent []syntax.Span
 	var local []syntax.Statement
+	zone := ""
 	for _, statement := range script.SQL.Statements {
+		zone = frontend.ZoneAfter(statement, zone)
 		switch d := frontend.DefinitionOf(statement); {
 		case d.Verb == "ALTER" || d.Verb == "DROP":
 			reject(statement, "edit or remove the CREATE statement instead", d.Verb+" is not supported in a project, whose files describe the desired objects")
@@ -145,10 +148,10 @@ func (p *Project) addScript(meter *budget.Meter, file string, script *frontend.S
 		case d.Kind == frontend.KindMaterializedView:
 			p.claim(d.Object(), file, sqlfile.Position(script.SQL.Text, d.Name().Span))
 			local = append(local, statement)
-		case d.Object() == "" || d.Temporary || len(d.Path) > 1:
+		case d.Object() == "" || d.Temporary || slices.ContainsFunc(d.Path[:len(d.Path)-1], isOtherDatabase):
 			local = append(local, statement)
 		case p.claim(d.Object(), file, sqlfile.Position(script.SQL.Text, d.Name().Span)):
-			p.written, persistent = append(p.written, written{d, file, script}), append(persistent, statement.At())
+			p.written, persistent = append(p.written, written{d, file, zone, script}), append(persistent, statement.At())
 		}
 	}
 	if slices.ContainsFunc(local, sqlfile.IsQuery) {
@@ -158,6 +161,8 @@ func (p *Project) addScript(meter *budget.Meter, file string, script *frontend.S
 		reject(local[0], "move it to the file of the pipeline that requires it", "this statement applies only to its file, which has no INSERT and no materialized view")
 	}
 }
+
+func isOtherDatabase(qualifier syntax.Name) bool { return !syntax.IsDefaultQualifier(qualifier.Text) }
 
 // without removes statements from a script, but keeps their line breaks, so that the other statements stay in their lines.
 func without(text string, statements []syntax.Span) string {

@@ -17,8 +17,11 @@ import (
 // buildWait is how long a statement waits for a change set, which continues afterward.
 var buildWait = backoff.Policy{Initial: 10 * time.Millisecond, Max: 250 * time.Millisecond, Timeout: time.Hour}
 
-// ErrOutdated reports that one of the requested objects has changed since Request.Basis.
-var ErrOutdated = errors.New("a definition was changed concurrently")
+// maxStatementAttempts limits how often the statements of other sessions can precede a statement.
+const maxStatementAttempts = 100
+
+// errOutdated reports that one of the requested objects has changed since Request.Basis.
+var errOutdated = problem.Hint(problem.Refuse(catalog.ErrConflict, "a definition was changed concurrently"), "retry the statement")
 
 // Define applies the definitions of SQL statements, and waits until their dependents have followed. It changes nothing if the
 // result contains a Refusal.
@@ -27,7 +30,7 @@ func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChang
 		for _, d := range r.Definitions {
 			was, _ := cmp.Or(r.Basis, p.before).DefinitionOf(r.Namespace, d.Object)
 			if is, _ := p.before.DefinitionOf(r.Namespace, d.Object); is != was {
-				return ErrOutdated
+				return errOutdated
 			}
 		}
 		return nil
@@ -51,9 +54,17 @@ func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChang
 	return a.plan.objects(), err
 }
 
-// AwaitedOther reports whether an error was caused by the change set of another statement, and that change set has ended by now.
-// The caller can then repeat its own statement.
-func (s *Service) AwaitedOther(ctx context.Context, err error) bool {
+// Retry runs a statement again while it fails because of another statement. It first waits for that statement's change set.
+func (s *Service) Retry(ctx context.Context, statement func() error) error {
+	for attempt := 1; ; attempt++ {
+		if err := statement(); attempt == maxStatementAttempts || !errors.Is(err, errOutdated) && !s.awaitedOther(ctx, err) {
+			return err
+		}
+	}
+}
+
+// awaitedOther reports whether an error was caused by the change set of another statement, and that change set has ended by now.
+func (s *Service) awaitedOther(ctx context.Context, err error) bool {
 	busy, ok := errors.AsType[*pipelines.BusyError](err)
 	if !ok || busy.ChangeSet.Project != "" {
 		return false

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 
@@ -119,27 +118,21 @@ func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n in
 	if d.Verb == "DROP" {
 		run = kinds[d.Kind].drop
 	}
-	for {
-		if err := run(x, ctx, d); !x.changes.AwaitedOther(ctx, err) {
-			return 1, err
-		}
-	}
+	return 1, x.changes.Retry(ctx, func() error { return run(x, ctx, d) })
 }
 
 // isBatched reports whether a statement is applied atomically with its neighbors. Functions and catalogs are not, because they
-// change how later statements are parsed.
+// change how later statements are parsed. A statement with CASCADE is not, because its consent would apply to the others.
 func isBatched(d *frontend.Definition) bool {
-	return tables.Handles(d) && (d.Kind == frontend.KindTable || d.Kind == frontend.KindView) && (d.Verb != "DROP" || !d.Cascade)
+	return tables.Handles(d) && (d.Kind == frontend.KindTable || d.Kind == frontend.KindView) && !d.Cascade
 }
 
 // define runs consecutive statements of the input as a script of their own. The earlier statements have become persistent objects,
 // so they apply only through the catalog.
 func (x *execution) define(ctx context.Context, list ...*frontend.Definition) error {
-	session := tables.Session{Namespace: x.namespace, Cascade: slices.ContainsFunc(list, func(d *frontend.Definition) bool { return d.Cascade })}
+	session := tables.Session{Namespace: x.namespace, Cascade: list[0].Cascade}
 	for _, l := range x.locals {
-		if set, ok := l.Statement.(*syntax.Set); ok && set.Option.Key == zoneSetting {
-			session.Zone = set.Option.Value
-		}
+		session.Zone = frontend.ZoneAfter(l.Statement, session.Zone)
 	}
 	out, err := x.tables.Define(ctx, session, x.input.Excerpt(syntax.Span{From: list[0].Statement.At().From, To: list[len(list)-1].Statement.At().To}))
 	x.out.Done, x.out.Notes = append(x.out.Done, out.GetDone()...), append(x.out.Notes, out.GetNotes()...)

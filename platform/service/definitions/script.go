@@ -17,7 +17,7 @@ import (
 // heading starts the script of a pipeline that a statement has created. The digest of the submitted script follows.
 const heading = "-- Created by a SQL statement: "
 
-const nameSetting, zoneSetting = "pipeline.name", "table.local-time-zone"
+const nameSetting = "pipeline.name"
 
 // local is a setting or a temporary object, which is copied into the scripts of later statements.
 type local struct {

@@ -140,7 +140,8 @@ func TestAnAppendOnlyTopicKeepsItsRecords(t *testing.T) {
 	u.contains(u.weir("apply", dir), "applied")
 	u.await("SELECT * FROM total", "n\n110")
 	write("a.sql", fmt.Sprintf(view, "SUM")+insert)
-	u.contains(u.weir("apply", dir), "sink copy is new, and receives no rows for the input", "applied")
+	u.contains(u.weir("apply", dir), "loss: sink copy receives no rows for the input", "add --accept-loss a")
+	u.contains(u.weir("apply", dir, "--accept-loss", "a"), "applied")
 	u.publish(`{"net":1}`)
 	u.await("SELECT * FROM copy", "net\n1\n1 row")
 
@@ -149,6 +150,19 @@ func TestAnAppendOnlyTopicKeepsItsRecords(t *testing.T) {
 	u.publish(`{"net":2}`)
 	u.await("SELECT * FROM copy ORDER BY net", "net\n1\n2\n2 rows")
 
+	files := "CREATE TABLE files (net INT) WITH ('connector' = 'file', 'path' = '" + t.TempDir() + "/', 'format' = 'json'); INSERT INTO files SELECT net FROM sales;"
+	write("a.sql", fmt.Sprintf(view, "MIN")+insert+files)
+	u.contains(u.weir("diff", dir), "* pipeline a: rebuilt", "loss: sink files receives no rows for the input")
+
 	write("a.sql", fmt.Sprintf(view, "MAX"), "b.sql", insert)
 	u.contains(u.weir("apply", dir), "takes over a destination from pipeline a", "--accept-loss b")
+}
+
+func TestAProjectDefinesWhatItsStatementsWould(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql", `SET 'table.local-time-zone' = 'Asia/Tokyo';
+		CREATE VIEW public.since AS POSTGRESQL $$select timestamptz '2026-01-01 09:00' as t$$;`+soldTable+"; CREATE MATERIALIZED VIEW total AS SELECT SUM(net) AS n FROM sales")
+	u.contains(u.weir("apply", dir), "+ view since: created", "applied")
+	u.wants("SELECT EXTRACT(HOUR FROM t) AS h FROM since", "h\n0\n")
 }

@@ -40,7 +40,7 @@ func Handles(s *frontend.Definition) bool {
 // CheckDatabase rejects a name in another database.
 func CheckDatabase(path []syntax.Name, namespace string) error {
 	for _, part := range path[:len(path)-1] {
-		if name := strings.ToLower(part.Text); name != "default_catalog" && name != "default_database" && name != "public" && part.Text != namespace {
+		if !syntax.IsDefaultQualifier(part.Text) && part.Text != namespace {
 			return refuse(part, "each namespace is a separate database; use weir sql --namespace NAME", "database %s not found", part.Text)
 		}
 	}

@@ -27,18 +27,17 @@ func New(changes *changesets.Service) *Service { return &Service{changes} }
 type Session struct {
 	Namespace string
 	Zone      string // empty for UTC
-	// Cascade is set if a statement has that keyword.
+	// Cascade is set if the only statement has that keyword.
 	Cascade bool
 }
 
 // Define executes a script atomically, together with the changes to its dependents.
-func (s *Service) Define(ctx context.Context, session Session, script *frontend.Script) (*weirv1.DefineTablesResponse, error) {
-	for {
-		out, err := s.define(ctx, session, script)
-		if !errors.Is(err, changesets.ErrOutdated) && !s.changes.AwaitedOther(ctx, err) {
-			return out, err
-		}
-	}
+func (s *Service) Define(ctx context.Context, session Session, script *frontend.Script) (out *weirv1.DefineTablesResponse, err error) {
+	err = s.changes.Retry(ctx, func() (err error) {
+		out, err = s.define(ctx, session, script)
+		return err
+	})
+	return out, err
 }
 
 func (s *Service) define(ctx context.Context, session Session, script *frontend.Script) (*weirv1.DefineTablesResponse, error) {

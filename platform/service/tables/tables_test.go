@@ -231,6 +231,9 @@ func TestAPipelineFollowsItsTables(t *testing.T) {
 	if got := u.weir("pipeline", "diff", file); !strings.Contains(got, "would not change") {
 		t.Errorf("its file differs: %s", got)
 	}
+	if got := u.weir("pipeline", "rescale", "copy", "--parallelism", "2"); !strings.Contains(got, "revision 3") || status() != was {
+		t.Errorf("a rescale has changed the script: %s", got)
+	}
 	u.wants("DROP TABLE orders", "would break view cities", "add CASCADE")
 	u.wants("DROP TABLE orders CASCADE", "stopped pipeline copy\ndropped view cities\ndropped table orders")
 	if status() != was {

@@ -2,6 +2,7 @@ package projectfile
 
 import (
 	"encoding/json"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -31,12 +32,14 @@ func TestVariablesAreLiterals(t *testing.T) {
 	base, _ := m.Select("")
 	for text, want := range map[string]string{
 		"SELECT 1-${var:n}, ${var:zip}, ${var:name}, '<${var:name}>' -- ${var:none}": "SELECT 1-(-1.50), '007', 'it''s', '<it''s>' -- ${var:none}",
-		"SELECT ${var:later}":           "line 1, column 8: variable later is not defined",
-		"SELECT * FROM `${var:host}`":   "cannot be used in a name",
-		"a: ${var:n}\nb: ${var:name}":   "a: -1.50\nb: \"it's\"",
-		"a: ['${var:n}', '${var:zip}']": `a: ["-1.50", "007"]`,
-		"é: http://${var:host}/x":       "é: http://db-1.example/x",
-		"where: x = '${var:name}'":      "is part of a longer value",
+		"SELECT ${var:later}":              "line 1, column 8: variable later is not defined",
+		"SELECT * FROM `${var:host}`":      "cannot be used in a name",
+		"a: ${var:n}\nb: ${var:name}":      "a: -1.50\nb: \"it's\"",
+		"a: ['${var:n}', '${var:zip}']":    `a: ["-1.50", "007"]`,
+		"é: http://${var:host}/x":          "é: http://db-1.example/x",
+		"a: {b: ${var:n}, c: ${var:name}}": `a: {b: -1.50, c: "it's"}`,
+		"a: ${var:n}\nb: [":                "did not find expected",
+		"where: x = '${var:name}'":         "is part of a longer value",
 	} {
 		got, problem := base.Substitute(text, strings.HasPrefix(text, "SELECT"))
 		if problem != nil && !strings.Contains(problem.Error(), want) || problem == nil && got != want {
@@ -52,17 +55,21 @@ func FuzzAValueCannotChangeTheStructureOfAFile(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value string) {
 		value = strings.ToValidUTF8(value, "")
 		e := Environment{Variables: map[string]Variable{"v": {syntax.Value{Text: value}, true}}}
-		sql, _ := e.Substitute("SET 'a' = '${var:v}'; SET 'b' = ${var:v}", true)
-		parsed := syntax.Parse(nil, sql)
-		for _, s := range parsed.Statements {
-			if set, ok := s.(*syntax.Set); !ok || set.Option.Value != value || len(parsed.Statements) > 2 {
+		sql, problem := e.Substitute("SET 'a' = '${var:v}'; SET 'b' = ${var:v}", true)
+		statements := syntax.Parse(nil, sql).Statements
+		for _, s := range statements {
+			if set, ok := s.(*syntax.Set); !ok || set.Option.Value != value {
 				t.Fatalf("%q became %s", value, sql)
 			}
 		}
-		file, _ := e.Substitute("a: ${var:v}\nb: '${var:v}'", false)
-		var fields map[string]string
-		if yaml.Unmarshal([]byte(file), &fields) == nil && len(fields) != 2 {
-			t.Fatalf("%q became %s", value, file)
+		if problem == nil && len(statements) != 2 {
+			t.Fatalf("%q became %s", value, sql)
+		}
+		file, problem := e.Substitute("a: ${var:v}\nb: '${var:v}'\nc: {d: ${var:v}}", false)
+		var got any
+		err := yaml.Unmarshal([]byte(file), &got)
+		if want := (map[string]any{"a": value, "b": value, "c": map[string]any{"d": value}}); problem != nil || err != nil || !reflect.DeepEqual(got, want) {
+			t.Fatalf("%q became %s (%v, %v)", value, file, problem, err)
 		}
 	})
 }

@@ -57,15 +57,22 @@ var inert = lazyregexp.New(`^(?:[\w./@:]|-\w)*$`)
 
 // substituteYAML replaces text instead of nodes, so that the positions of errors stay those of the user's file.
 func substituteYAML(text string, values map[string]syntax.Value) (string, *syntax.Error) {
+	matches, masked := syntax.Variable.FindAllStringSubmatchIndex(text, -1), []byte(text)
+	for _, match := range matches { // braces would end a plain scalar in a flow mapping
+		masked[match[0]+1], masked[match[1]-1] = '(', ')'
+	}
+	if len(matches) == 0 {
+		return text, nil
+	}
 	var doc yaml.Node
-	if !syntax.Variable.MatchString(text) || yaml.Unmarshal([]byte(text), &doc) != nil {
-		return text, nil //nolint:nilerr // the parser of pipeline files reports the error
+	if err := yaml.Unmarshal(masked, &doc); err != nil {
+		return "", &syntax.Error{Message: strings.TrimPrefix(err.Error(), "yaml: "), Hint: "the file is not well-formed YAML"}
 	}
 	whole := map[int]*yaml.Node{}
-	findVariables(&doc, text, whole)
+	findVariables(&doc, string(masked), whole)
 	var out strings.Builder
 	copied := 0
-	for _, match := range syntax.Variable.FindAllStringSubmatchIndex(text, -1) {
+	for _, match := range matches {
 		at, name := syntax.Span{From: match[0], To: match[1]}, text[match[2]:match[3]]
 		value, defined := values[name]
 		switch n := whole[at.From]; {
@@ -88,12 +95,14 @@ func substituteYAML(text string, values map[string]syntax.Value) (string, *synta
 	return out.String() + text[copied:], nil
 }
 
+var maskedVariable = lazyregexp.New(`^\$\(var:[^)\s]*\)$`)
+
 // findVariables adds the scalars that consist of one variable, by the offset of that variable.
 func findVariables(n *yaml.Node, text string, found map[int]*yaml.Node) {
 	for _, child := range n.Content {
 		findVariables(child, text, found)
 	}
-	if match := syntax.Variable.FindStringSubmatchIndex(n.Value); n.Kind != yaml.ScalarNode || match == nil || match[1]-match[0] != len(n.Value) {
+	if n.Kind != yaml.ScalarNode || !maskedVariable.MatchString(n.Value) {
 		return
 	}
 	quote := map[yaml.Style]string{yaml.SingleQuotedStyle: "'", yaml.DoubleQuotedStyle: `"`}[n.Style]

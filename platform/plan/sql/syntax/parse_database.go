@@ -8,6 +8,12 @@ import (
 // DefaultDatabase contains the topics, persistent tables and materialized views of a namespace.
 const DefaultDatabase = "default_database"
 
+// IsDefaultQualifier reports whether a qualifier of a table stands for the current namespace, whatever its name is.
+func IsDefaultQualifier(qualifier string) bool {
+	name := strings.ToLower(qualifier)
+	return name == DefaultDatabase || name == "default_catalog" || name == "public"
+}
+
 // Database is CREATE DATABASE, DROP DATABASE or USE. Databases are local to a script, and the parser resolves them: it
 // replaces the name of a table in a database by its FlatName.
 type Database struct {

@@ -110,7 +110,7 @@ func (c *qualifierCheck) database(path []Name) string {
 // canonical returns a qualifier in lowercase, or an empty string if it stands for the current namespace.
 func (c *qualifierCheck) canonical(qualifier Name) string {
 	name := strings.ToLower(qualifier.Text)
-	if name == DefaultDatabase || name == "default_catalog" || name == "public" || strings.EqualFold(name, cmp.Or(c.Current, "default")) {
+	if IsDefaultQualifier(name) || strings.EqualFold(name, cmp.Or(c.Current, "default")) {
 		return ""
 	}
 	return name

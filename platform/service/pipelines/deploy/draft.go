@@ -94,6 +94,7 @@ func (d *Draft) Plan(ctx context.Context, in *Intent) (*Change, error) {
 	case in.Follows && c.Rebuilds() && !pipelines.Runs(first.old) && first.old.Job.State != catalog.JobFinished:
 		return nil, problem.Refuse(pipelines.ErrRefused, "its results would have to be rebuilt, but it is %s", first.old.Shown())
 	}
+	c.Losses = append(c.Losses, c.decision.skippedHistory()...)
 	if c.Views, err = pipelines.ViewsOf(c.decision.Graph); err != nil {
 		return nil, err
 	}

@@ -80,11 +80,6 @@ func (c *Change) Details() (lines []string) {
 		return append(lines, "reads "+inputsOf(d.Graph))
 	}
 	lines = slices.Clone(d.changes.GetGraph())
-	for _, o := range d.outcomes {
-		if o.fate == added && o.appendOnly() && slices.ContainsFunc(o.input.Sources, d.hasRead) {
-			lines = append(lines, o.name+" is new, and receives no rows for the input that the pipeline has already read")
-		}
-	}
 	if slices.ContainsFunc(d.states, func(s *weirv1.StateChange) bool { return s.GetKind() == weirv1.StateChange_KIND_DROPPED }) {
 		return append(lines, "keeps the state that is not listed as a loss")
 	}

@@ -84,6 +84,20 @@ func (s *Service) backfillLosses(ctx context.Context, d *decision) []string {
 	return losses
 }
 
+// skippedHistory describes the new append-only sinks that receive only new input.
+func (d *decision) skippedHistory() (losses []string) {
+	c, rebuiltTopics := d.comparison, map[string]string(nil)
+	if d.backfill != nil {
+		c, rebuiltTopics = d.backfill.comparison, d.backfill.Topics
+	}
+	for _, o := range c.outcomes {
+		if o.fate == added && o.appendOnly() && rebuiltTopics[o.ID] == "" && slices.ContainsFunc(o.input.Sources, c.hasRead) {
+			losses = append(losses, o.name+" receives no rows for the input that the pipeline has already read; for the whole history, move it to a new file")
+		}
+	}
+	return losses
+}
+
 // Destination is where a sink writes.
 type Destination struct {
 	Sink       string // its name for messages
