@@ -86,7 +86,7 @@ func (s *statementTrial) newName() string {
 }
 
 func (s *statementTrial) create() {
-	v := &modelView{name: s.newName(), sqlType: "BIGINT", constant: s.IntN(100), materialized: s.IntN(3) == 0}
+	v := &modelView{name: s.newName(), sqlType: "BIGINT", constant: s.IntN(100), materialized: s.IntN(2) == 0}
 	if len(s.views) > 0 {
 		v.input = s.views[s.IntN(len(s.views))]
 	}
@@ -95,19 +95,20 @@ func (s *statementTrial) create() {
 }
 
 func (s *statementTrial) change(v *modelView) {
-	isRead := slices.ContainsFunc(s.views, func(other *modelView) bool { return other.dependsOn(v) })
+	if slices.ContainsFunc(s.views, func(other *modelView) bool { return other.dependsOn(v) }) { // CASCADE applies only to its own statement
+		s.run(fmt.Sprint("CREATE OR REPLACE VIEW other CASCADE AS SELECT 1 AS n; DROP ", v.kind(), " ", v.name), "add CASCADE")
+	}
 	switch choice := s.IntN(6); {
 	case choice == 0:
 		s.views = slices.DeleteFunc(s.views, func(other *modelView) bool { return other == v || other.dependsOn(v) })
 		s.run(fmt.Sprint("DROP ", v.kind(), " ", v.name, " CASCADE"), strings.ToLower("dropped "+v.kind()+" "+v.name))
-	case choice == 1 && isRead: // the CASCADE of another statement is no consent
-		s.run(fmt.Sprint("CREATE OR REPLACE VIEW other CASCADE AS SELECT 1 AS n; DROP ", v.kind(), " ", v.name), "add CASCADE")
-	case choice == 2 && !v.materialized:
+	case choice <= 2 && !v.materialized:
 		old := v.name
 		v.name = s.newName()
 		s.run("ALTER VIEW "+old+" RENAME TO "+v.name, "renamed view")
+		fallthrough // the dependents have to follow under the new name
 	default:
-		if v.constant++; !isRead || !v.materialized && !slices.ContainsFunc(s.views, func(other *modelView) bool { return other.materialized }) {
+		if v.constant++; !slices.ContainsFunc(s.views, func(other *modelView) bool { return other.materialized && other.dependsOn(v) }) {
 			v.sqlType = []string{"BIGINT", "DOUBLE", "INT"}[s.IntN(3)]
 		}
 		s.run(v.statement(""), strings.ToLower(v.kind()+" "+v.name))
