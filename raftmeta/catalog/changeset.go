@@ -96,7 +96,7 @@ func (s *State) ChangeSets(namespace string) iter.Seq[*ChangeSet] {
 	return values(s.changeSets, prefix(namespace))
 }
 
-// ActiveChangeSets is like ChangeSets for those that have not ended.
+// ActiveChangeSets is like ChangeSets, but omits the change sets that have ended.
 func (s *State) ActiveChangeSets(namespace string) iter.Seq[*ChangeSet] {
 	return values(s.activeChangeSets, prefix(namespace))
 }

@@ -9,9 +9,10 @@ import (
 
 // ColumnRecords contains the columns that the definitions of a script have seen, by table.
 type ColumnRecords struct {
-	// Views contains those that each plain view can depend on, by the view's name.
+	// Views contains the columns that each plain view can depend on, by the view's name.
 	Views map[string]map[string][]string
-	// Reads contains those of all queries without records of their own, and Writes those of INSERT statements without a column list.
+	// Reads contains the columns of all queries without records of their own. Writes contains the columns of INSERT statements
+	// without a column list.
 	Reads, Writes map[string][]string
 }
 
@@ -74,7 +75,7 @@ func (r *reader) Read(view *syntax.CreateView, table string, columns []string) {
 		return // the columns of an undeclared topic come from a sample
 	}
 	if view == nil || !slices.ContainsFunc(view.Options, syntax.Option.IsRecord) {
-		if len(columns) >= len(out.Reads[table]) { // another query can see only those that it uses
+		if len(columns) >= len(out.Reads[table]) { // another query can see only the columns that it uses
 			out.Reads[table] = columns
 		}
 	}

@@ -31,7 +31,7 @@ type relation struct {
 	swapsColumns bool
 }
 
-// design lists relations after those that they read.
+// design lists relations in dependency order.
 type design []relation
 
 type pair struct{ k, v int64 }

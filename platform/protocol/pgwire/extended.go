@@ -25,7 +25,7 @@ type prepared struct {
 	announced []column // the result columns that the client has been told; nil if it has not asked
 }
 
-// checkResult rejects a result whose columns differ from those that the client decodes it with. Drivers recognize the error, and
+// checkResult rejects a result whose columns differ from the description that the client has received. Drivers recognize the error, and
 // prepare the statement again.
 func (p *prepared) checkResult(columns []column) error {
 	if p == nil || p.announced == nil || slices.EqualFunc(p.announced, columns, func(a, b column) bool { return a.name == b.name && a.OID == b.OID }) {

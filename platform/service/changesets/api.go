@@ -45,7 +45,7 @@ func (s *Service) Plan(ctx context.Context, r *weirv1.PlanChangeSetRequest) (*we
 	return &weirv1.PlanChangeSetResponse{Objects: p.objects(), Digest: p.digest()}, nil
 }
 
-// Apply starts a deployment if its plan is still the one that the client has seen.
+// Apply starts a deployment if its plan has not changed since the client reviewed it.
 func (s *Service) Apply(ctx context.Context, r *weirv1.ApplyChangeSetRequest) (*weirv1.ApplyChangeSetResponse, error) {
 	request, invalid, err := s.requestOf(ctx, r.GetNamespace(), r.GetDeployment())
 	if err != nil {

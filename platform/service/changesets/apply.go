@@ -7,17 +7,14 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/protobuf/proto"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
-	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/project"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -30,8 +27,6 @@ const (
 	// optimisticAttempts is how often a change set is planned while other deployments continue. Later attempts exclude them.
 	optimisticAttempts = 3
 	maxAttempts        = 6
-	// maxPreparing limits the pipelines whose objects are stored concurrently.
-	maxPreparing = 16
 )
 
 // errRefused ends an attempt whose plan contains a refusal.
@@ -88,14 +83,9 @@ func (s *Service) namesInUse(r *Request) bool {
 }
 
 func (a *applying) attempt(ctx context.Context, exclusive bool) (err error) {
-	lock := sync.OnceFunc(a.Deploy.Typing().Lock)
-	defer func() {
-		if exclusive {
-			a.Deploy.Typing().Unlock()
-		}
-	}()
 	if exclusive {
-		lock()
+		a.Deploy.Typing().Lock()
+		defer a.Deploy.Typing().Unlock()
 	}
 	if a.plan, err = a.Service.plan(ctx, a.request); err != nil {
 		return err
@@ -117,8 +107,11 @@ func (a *applying) attempt(ctx context.Context, exclusive bool) (err error) {
 	if err := a.takeSavepoints(ctx); err != nil {
 		return err
 	}
-	lock()
-	if exclusive = true; !sameDefinitions(p.before, a.Deploy.Catalog(), p.Namespace) {
+	if !exclusive {
+		a.Deploy.Typing().Lock()
+		defer a.Deploy.Typing().Unlock()
+	}
+	if !sameDefinitions(p.before, a.Deploy.Catalog(), p.Namespace) {
 		return problem.Refuse(catalog.ErrStale, "the objects of namespace %s were changed concurrently; retry", p.Namespace)
 	}
 	return a.begin(ctx, &catalog.ChangeSet{Namespace: p.Namespace, Project: p.project.GetName(), By: auth.From(ctx).ID, Changes: changes, Reads: reads, Topics: p.topics})
@@ -196,7 +189,7 @@ func (a *applying) begin(ctx context.Context, set *catalog.ChangeSet) error {
 			return err
 		}
 	}
-	for chunk := range slices.Chunk(commands, catalog.MaxEntryCommands) { // a topic that exists by now is no error
+	for chunk := range slices.Chunk(commands, catalog.MaxEntryCommands) { // a topic may already exist
 		if _, err := a.Deploy.Options.Node.ProposeAll(ctx, chunk...); err != nil {
 			return err
 		}
@@ -211,7 +204,8 @@ func (a *applying) begin(ctx context.Context, set *catalog.ChangeSet) error {
 	return cmp.Or(err, failpoint.Hit(failpoint.ChangeSetBegun))
 }
 
-// preparePipelines adds the commands of the changed pipelines to begin. It returns those that create their dead-letter topics.
+// preparePipelines adds the commands of the changed pipelines to begin. It returns the commands that create their
+// dead-letter topics.
 func (a *applying) preparePipelines(ctx context.Context, begin *catalog.BeginChangeSet) ([]catalog.Command, error) {
 	nodes := slices.DeleteFunc(slices.Collect(a.plan.changes()), func(n *node) bool { return n.change == nil })
 	if len(nodes) == 0 {
@@ -220,31 +214,25 @@ func (a *applying) preparePipelines(ctx context.Context, begin *catalog.BeginCha
 	if err := a.Deploy.Options.Topics.CheckSpace(); err != nil {
 		return nil, err
 	}
-	before, commands := make([][]catalog.Command, len(nodes)), make([]*catalog.ApplyPipeline, len(nodes))
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(maxPreparing)
-	for i, n := range nodes {
-		group.Go(func() error {
-			return panics.Catch(func() (err error) {
-				before[i], commands[i], err = a.Deploy.Prepare(ctx, n.change, n.member && n.existing == nil)
-				return err
-			})
-		})
-	}
-	if err := group.Wait(); err != nil {
+	err := each(nodes, func(n *node) (err error) {
+		n.preceding, n.command, err = a.Deploy.Prepare(ctx, n.change, n.member && n.existing == nil)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
-	for i, n := range nodes {
-		if n.waits {
-			commands[i].Desired = catalog.DesiredStopped
+	var preceding []catalog.Command
+	for _, n := range nodes {
+		if preceding = append(preceding, n.preceding...); n.waits {
+			n.command.Desired = catalog.DesiredStopped
 		}
 		if n.member {
-			begin.Members = append(begin.Members, *commands[i])
+			begin.Members = append(begin.Members, *n.command)
 		} else {
-			begin.ChangeSet.Switch.Pipelines = append(begin.ChangeSet.Switch.Pipelines, *commands[i])
+			begin.ChangeSet.Switch.Pipelines = append(begin.ChangeSet.Switch.Pipelines, *n.command)
 		}
 	}
-	return slices.Concat(before...), nil
+	return preceding, nil
 }
 
 // storeContents stores the project with the modules that it runs, for a rollback, and a summary of the plan.

@@ -119,16 +119,20 @@ func (b *build) limit(all []*member) backfill.Phase {
 	return backfill.Near
 }
 
-func each(all []*member, do func(*member) error) error {
+// maxConcurrentPipelines limits the pipelines of a change set that are prepared or advanced concurrently.
+const maxConcurrentPipelines = 16
+
+// each calls do concurrently for all pipelines, and returns the first error.
+func each[T any](pipelines []T, do func(T) error) error {
 	var group errgroup.Group
-	group.SetLimit(maxPreparing)
-	for _, m := range all {
-		group.Go(func() error { return panics.Catch(func() error { return do(m) }) })
+	group.SetLimit(maxConcurrentPipelines)
+	for _, p := range pipelines {
+		group.Go(func() error { return panics.Catch(func() error { return do(p) }) })
 	}
 	return group.Wait()
 }
 
-// advance takes the next step of a member. It starts a member when those that it reads have caught up.
+// advance takes the next step of a member. It starts a member when its inputs have caught up.
 func (b *build) advance(ctx context.Context, m *member, until backfill.Phase) (err error) {
 	if m.Desired == catalog.DesiredRunning || m.Job.Attempt > 0 {
 		m.Standing, err = b.Backfills.Advance(ctx, m.Pipeline, until)
@@ -143,7 +147,7 @@ func (b *build) advance(ctx context.Context, m *member, until backfill.Phase) (e
 }
 
 // noteArrivals records the progress of a round. A member has arrived only when it has also read the arrivals of its inputs, so that
-// its results are not older than those that they replace.
+// its results are at least as recent as the original's.
 func (b *build) noteArrivals(ctx context.Context, all []*member) error {
 	for _, m := range all {
 		if m.Phase >= backfill.Near {

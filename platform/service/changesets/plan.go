@@ -31,7 +31,7 @@ const (
 //
 // Invariants:
 //   - before is the only version of the real catalog that it reads, so the result is valid for as long as the definitions of the
-//     namespace equal those in before.
+//     namespace do not change.
 //   - When a node is planned, the draft contains the new definitions of everything that it uses.
 //   - A node is planned only if it is requested, or uses something in changed. All other objects are not touched.
 type plan struct {
@@ -43,7 +43,7 @@ type plan struct {
 	graph
 	planned  []*node                 // in the order of planning
 	changed  map[catalog.Object]bool // the definitions and materialized views whose meaning may change
-	blocked  map[catalog.Object]bool // those that were refused
+	blocked  map[catalog.Object]bool // the objects that were refused
 	newViews map[string]bool         // see deploy.Intent
 	forced   map[string]bool         // the pipelines that are rebuilt, although an update would suffice
 

@@ -75,10 +75,8 @@ func (p *plan) planDefinitions(ctx context.Context, level []*node) error {
 		case n.Dependent && n.definition.View && removed != "":
 			p.refuse(n, "", "it uses %s", nameOf(removed))
 		case n.definition.View:
-			if n.Dependent {
+			if n.Dependent || n.stored == nil || p.usesChanged(n) { // enterDefinitions has marked an edited view
 				p.markChanged(n) // for the dependents in this level
-			} else if n.stored == nil || !frontend.SameDefinition(n.stored.Statement, n.definition.Statement) || p.usesChanged(n) {
-				p.markChanged(n)
 			}
 			if size += len(n.definition.Statement); size > maxBatchBytes {
 				if err := p.planViews(ctx, views); err != nil {
@@ -143,8 +141,8 @@ func (p *plan) failDefinition(ctx context.Context, n *node, err error) error {
 	return p.fail(n, err)
 }
 
-// planViews validates plain views, which follow those that they use. One script binds each view of a chain once, where separate
-// ones would take quadratic time. It is divided only to find the views with errors.
+// planViews validates plain views, which are in dependency order. One script binds each view of a chain once, where separate
+// scripts would take quadratic time. It is divided only to find the views with errors.
 func (p *plan) planViews(ctx context.Context, views []*node) error {
 	views = slices.DeleteFunc(slices.Clone(views), func(n *node) bool { return !p.isAffected(n) && !n.isRewritten() })
 	if len(views) == 0 {

@@ -29,6 +29,8 @@ type node struct {
 	existing      *catalog.Pipeline // nil if it is new
 	before, after []catalog.Object  // its materialized views
 	change        *deploy.Change
+	command       *catalog.ApplyPipeline // of change, when it is applied
+	preceding     []catalog.Command      // see deploy.Service.Prepare
 	retirement    *catalog.Retirement
 	member, waits bool // it is built before the switch; and it starts after another member
 
@@ -100,7 +102,7 @@ func (p *plan) addDefinition(d project.Definition) *node {
 	return n
 }
 
-// addExisting adds the objects that the request does not mention. Those that its project owns are dropped.
+// addExisting adds the objects that the request does not mention. An object that its project owns is dropped.
 func (p *plan) addExisting(ctx context.Context) error {
 	onlyAdds := p.onlyAdds()
 	for t := range p.before.Tables(p.Namespace) {
@@ -185,8 +187,8 @@ func (p *plan) removedUse(uses []catalog.Object) catalog.Object {
 	return ""
 }
 
-// levels orders the nodes so that each follows those that it uses. The pipelines of a level use only those of earlier levels, so
-// all of its plain views can be validated together. A cycle is cut anywhere, and is reported when its nodes are planned.
+// levels orders the nodes by their dependencies. A pipeline is used only by the nodes of later levels, so
+// all plain views of a level can be validated together. A cycle is cut anywhere, and is reported when its nodes are planned.
 func (g *graph) levels() (levels [][]*node) {
 	var visit func(n *node)
 	visit = func(n *node) {

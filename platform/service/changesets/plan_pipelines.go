@@ -181,8 +181,8 @@ func readsItself(all []pipelines.ViewRead, r *pipelines.ViewRead) bool {
 	return len(r.Feeds) > 0 && pipelines.DependentViews(all, r.View)[r.View]
 }
 
-// planMembers decides which new pipelines are built before the switch: those that a member reads, and those that provide the
-// rows of an existing view, which would otherwise be empty at first. It adds the updated pipelines whose new views a member requires to forced.
+// planMembers decides which new pipelines are built before the switch. That is required if a member reads the pipeline, or if
+// an existing view shows its rows. An updated pipeline is added to forced if a member requires its new views.
 func (p *plan) planMembers(ctx context.Context) error {
 	visible := map[catalog.Object]bool{} // the objects whose rows an existing name shows
 	for _, n := range slices.Backward(p.planned) {

@@ -101,7 +101,7 @@ type app struct {
 	sqlAfter  string // the value of weir sql --after
 
 	errorFormat outputFormat
-	problems    []fileProblem // those that printProblems has left to printErrorJSON
+	problems    []fileProblem // collected by printProblems for printErrorJSON
 
 	sqlExpanded    bool // the shell's \x
 	escapeFormulas bool // weir sql --escape-formulas

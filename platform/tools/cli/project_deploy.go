@@ -20,7 +20,7 @@ type deployment struct {
 	clients *clients
 	project *projectDirectory
 	request *weirv1.Deployment
-	modules []*weirv1.LocalModule // those that the server does not have yet
+	modules []*weirv1.LocalModule // not yet on the server
 	plan    *weirv1.PlanChangeSetResponse
 }
 

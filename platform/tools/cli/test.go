@@ -83,10 +83,11 @@ tool (such as build.sh, go build or make), or with the command last passed to we
 			if err != nil {
 				return usageError(fmt.Errorf("--run %q: %w", pattern, err), "--run takes a regular expression that is matched against case names")
 			}
-			dir, ctx := dirOf(args), cmd.Context()
+			dir, ctx, searched := dirOf(args), cmd.Context(), casesFolder
 			var cases []runnableCase
 			hasTests := pipeline == "" && len(projectTestFiles(dir)) > 0
 			if hasTests {
+				searched = projectTests
 				var tester ProjectTester
 				if cases, tester, err = a.projectCases(ctx, dir, environment, only, !asIs); err != nil {
 					return err
@@ -101,7 +102,7 @@ tool (such as build.sh, go build or make), or with the command last passed to we
 				cases = append(cases, golden...)
 			}
 			if len(cases) == 0 {
-				return fail(ExitNotFound, fmt.Errorf("no test cases in %s", filepath.Join(dir, map[bool]string{true: projectTests, false: casesFolder}[hasTests])),
+				return fail(ExitNotFound, fmt.Errorf("no test cases in %s", filepath.Join(dir, searched)),
 					"a test is a YAML file in %s, or a directory in %s that contains %s and %s", projectTests, casesFolder, inputFile, expectedFile)
 			}
 			return a.runCases(cmd, cases, o)

@@ -43,7 +43,7 @@ type plannedPipeline struct {
 	graph *jobgraph.Graph
 }
 
-// OpenApplication loads the modules of a project, and plans its pipelines. topics are those of its manifest.
+// OpenApplication loads the modules of a project, and plans its pipelines. Its manifest declares the topics.
 func OpenApplication(ctx context.Context, dir string, files []projects.File, topics []string, log *slog.Logger) (_ *Application, err error) {
 	meter := budget.New(ctx, memory.NewRoot(memory.Budget(memory.DefaultLimit())))
 	parsed, err := projects.Parse(meter, files)
@@ -88,7 +88,7 @@ func (a *Application) loadModules(ctx context.Context, files []projects.File) er
 	return a.base.load(ctx, nil, paths, processes)
 }
 
-// planAll plans each pipeline after those whose views it reads.
+// planAll plans each pipeline after the producers of its input views.
 func (a *Application) planAll(parsed *projects.Project) error {
 	for _, d := range parsed.Definitions {
 		d.Statement = frontend.ParseSQL(nil, d.Statement).Typed(a.base.Module).SQL.Text

@@ -137,7 +137,7 @@ func differences(expected projectfile.Rows, actual []string) (lines []string) {
 		}
 	}
 	for _, c := range netChanges(changes) {
-		lines = append(lines, map[bool]string{true: "- ", false: "+ "}[c.retracts]+c.row)
+		lines = append(lines, c.sign()+" "+c.row)
 	}
 	if more := len(lines) - maxShownRows; more > 0 {
 		lines = append(lines[:maxShownRows], fmt.Sprintf("… and %d more", more))

@@ -30,7 +30,7 @@ type applicationRun struct {
 	readers   map[channel][]*testSource
 	writers   map[channel][]*test
 	sources   map[*test][]*testSource
-	pending   []*testSource // those with changes that they have not emitted
+	pending   []*testSource // the sources with changes to emit
 }
 
 // channel is a topic or a materialized view.
@@ -195,7 +195,7 @@ func (r *applicationRun) settle() error {
 	return nil
 }
 
-// inOrder moves the time of each pipeline after it has received the resulting rows of those that it reads.
+// inOrder moves the time of each pipeline after it has received the resulting rows of its upstream pipelines.
 func (r *applicationRun) inOrder(move func(*test) error) error {
 	visited := map[*test]bool{}
 	var visit func([]*test) error

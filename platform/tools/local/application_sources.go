@@ -137,9 +137,11 @@ func (s *testSource) records() (records []string) {
 		}
 		effects := s.current.apply(c)
 		for _, e := range effects {
-			op := map[bool]string{true: "-", false: "+"}[e.retracts] + "U"
-			if len(effects) == 1 {
-				op = map[bool]string{true: "-D", false: "+I"}[e.retracts]
+			op := e.sign() + "U"
+			if len(effects) == 1 && e.retracts {
+				op = "-D"
+			} else if len(effects) == 1 {
+				op = "+I"
 			}
 			if op != "-U" || s.mode != connector.Upsert {
 				records = append(records, fmt.Sprintf(`{"op":%q,"data":%s}`, op, e.row))

@@ -51,6 +51,13 @@ func (c change) weight() int {
 	return 1
 }
 
+func (c change) sign() string {
+	if c.retracts {
+		return "-"
+	}
+	return "+"
+}
+
 func (s *rowSet) rows() []string {
 	rows := slices.Collect(maps.Values(s.byKey))
 	for row, n := range s.counts {

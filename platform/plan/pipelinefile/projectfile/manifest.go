@@ -79,7 +79,7 @@ func errorAt(n *yaml.Node, format string, args ...any) error {
 	return fmt.Errorf("line %d: %s", n.Line, fmt.Sprintf(format, args...))
 }
 
-// goTypes matches the parts of the YAML library's messages that name Go types.
+// These patterns match the parts of the YAML library's messages that name Go types.
 var (
 	unknownField = lazyregexp.New(`field (.*) not found in type \S+`)
 	wrongType    = lazyregexp.New(`cannot unmarshal !!(\w+)( .*)? into \S+`)
@@ -122,7 +122,7 @@ func ParseManifest(text []byte) (*Manifest, error) {
 	return m, nil
 }
 
-// Select returns the settings of an environment, including those that it inherits. An empty name selects only the latter.
+// Select returns the settings of an environment, including the inherited settings. An empty name selects only the inherited settings.
 func (m *Manifest) Select(name string) (Environment, error) {
 	own, ok := m.Environments[name]
 	if !ok && name != "" {

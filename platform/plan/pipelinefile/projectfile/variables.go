@@ -55,7 +55,7 @@ func (e *Environment) Substitute(text string, isSQL bool) (string, *pipelinespec
 // inert matches the strings that cannot end a YAML scalar or a string of an expression.
 var inert = lazyregexp.New(`^(?:[\w./@:]|-\w)*$`)
 
-// substituteYAML replaces text instead of nodes, so that the positions of errors stay those of the user's file.
+// substituteYAML replaces text instead of nodes, so that errors keep their positions in the user's file.
 func substituteYAML(text string, values map[string]syntax.Value) (string, *syntax.Error) {
 	matches, masked := syntax.Variable.FindAllStringSubmatchIndex(text, -1), []byte(text)
 	for _, match := range matches { // braces would end a plain scalar in a flow mapping

@@ -31,7 +31,7 @@ func isString(n *expr.Node) bool { return n.Op == expr.OpConstant && n.Type.Kind
 
 func isTime(n *expr.Node) bool { return n.Type.Kind.Instant() && !n.IsNull() }
 
-// withInstantsOf returns an expression with the constant instants of another one that has the same shape.
+// withInstantsOf returns an expression with the constant instants of another expression of the same shape.
 func withInstantsOf(n, other *expr.Node) *expr.Node {
 	switch {
 	case other.Op == expr.OpConstant && other.Type.Kind == sqltype.TimestampLTZ:

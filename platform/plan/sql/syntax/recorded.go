@@ -10,7 +10,7 @@ import (
 // A stored definition records what its text meant when it was created, in options of a view or in settings of a script.
 const (
 	// ReadsPrefix is followed by the name of a table or view. The value is a JSON array of the columns that it had, in order.
-	// It can omit those that the definition does not use.
+	// It can omit the columns that the definition does not use.
 	ReadsPrefix = "reads."
 	// WritesPrefix is like ReadsPrefix for the columns of an INSERT without a column list.
 	WritesPrefix = "writes."
@@ -121,7 +121,7 @@ func (u *ColumnUse) addBare(names ...Name) {
 	}
 }
 
-// expand records that all columns of the tables in a FROM clause are used, or those of the one that a path names.
+// expand records that all columns of the tables in a FROM clause are used. A path selects one table.
 func (u *ColumnUse) expand(from Table, only []Name) {
 	switch t := from.(type) {
 	case *TableName:

@@ -114,8 +114,8 @@ func (b *rebuild) describe(o outcome) string {
 	return reason + ", and keeps the rows that it has received"
 }
 
-// Prepare stores the objects of a change, and returns its command, after those that have to precede the change set. With early, a
-// new pipeline becomes a member. The caller holds Typing and Naming until the catalog refers to the objects.
+// Prepare stores the objects of a change, and returns its command. The commands in before have to precede the change set. With
+// early, a new pipeline becomes a member. The caller holds Typing and Naming until the catalog refers to the objects.
 func (s *Service) Prepare(ctx context.Context, c *Change, early bool) (before []catalog.Command, _ *catalog.ApplyPipeline, err error) {
 	command := &catalog.ApplyPipeline{From: c.decision.start}
 	if early {

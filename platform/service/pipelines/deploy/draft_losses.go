@@ -75,7 +75,7 @@ func (s *Service) backfillLosses(ctx context.Context, d *decision) []string {
 	if d.backfill == nil {
 		return nil
 	}
-	losses := d.replacedTopics()
+	losses := d.backfill.replacedTopics()
 	if removed := d.backfill.removedResults(view.Kind); len(removed) > 0 {
 		if reason := s.Irreplaceable(ctx, d.backfill.old); reason != "" {
 			losses = append(losses, fmt.Sprintf("the rows of %s are deleted, and may not be recomputable, because %s", enumerate(removed), reason))
@@ -123,12 +123,9 @@ func (s *Service) DestinationsOf(ctx context.Context, p *catalog.Pipeline) (map[
 }
 
 // replacedTopics describes the append-only topics whose records a backfill deletes.
-func (d *decision) replacedTopics() (losses []string) {
-	if d.backfill == nil {
-		return nil
-	}
-	for _, o := range d.backfill.outcomes {
-		if _, name, _ := strings.Cut(o.topic(), "/"); d.backfill.Topics[o.ID] != "" && !o.maintained {
+func (b *rebuild) replacedTopics() (losses []string) {
+	for _, o := range b.outcomes {
+		if _, name, _ := strings.Cut(o.topic(), "/"); b.Topics[o.ID] != "" && !o.maintained {
 			losses = append(losses, "the records of topic "+name+" would be replaced with recomputed ones")
 		}
 	}

@@ -1,4 +1,4 @@
-{# dbt's cross-database macros. Those whose default works in Weir's SQL are not listed. #}
+{# dbt's cross-database macros. A macro is omitted if its default works in Weir's SQL. #}
 
 {% macro weir__any_value(expression) -%}
   MIN({{ expression }})
