@@ -46,6 +46,7 @@ func TestTheBillingExampleCorrectsAPrice(t *testing.T) {
 	edit("sql/schema.sql", "'postgres',", "'"+postgrestest.Admin+"',")
 	tables, _ := os.ReadFile(filepath.Join(dir, "crm.sql"))
 	db.Exec(t, string(tables))
+	t.Cleanup(func() { db.Exec(t, "DROP TABLE plans") })
 
 	w := alone(t)
 	weir := func(input string, args ...string) string {
