@@ -148,7 +148,7 @@ func (b *build) advance(ctx context.Context, m *member, until backfill.Phase) (e
 
 // noteArrivals records the progress of a round. A member has arrived only when it has also read the arrivals of its inputs, so that
 // its results are at least as recent as the original's.
-func (b *build) noteArrivals(ctx context.Context, all []*member) error {
+func (b *build) noteArrivals(ctx context.Context, all []*member) (err error) {
 	for _, m := range all {
 		if m.Phase >= backfill.Near {
 			m.near = time.Now()
@@ -160,15 +160,10 @@ func (b *build) noteArrivals(ctx context.Context, all []*member) error {
 	for _, m := range all {
 		// A member that has paused reads nothing more. It has passed this test before, possibly under another leader.
 		arrived := m.Phase >= backfill.Arrived
-		for _, input := range m.inputs {
-			if !arrived || m.arrival != 0 || m.Desired == catalog.DesiredStopped {
-				break
-			}
-			read, err := b.Views.HasRead(ctx, m.Pipeline, input.Pipeline, input.arrival)
-			if err != nil {
+		if arrived && m.arrival == 0 && m.Desired != catalog.DesiredStopped {
+			if arrived, err = b.hasReadInputs(ctx, m); err != nil {
 				return err
 			}
-			arrived = read && input.arrival != 0
 		}
 		if arrived && m.arrival == 0 {
 			m.arrival = m.Job.Last.ID
@@ -177,6 +172,16 @@ func (b *build) noteArrivals(ctx context.Context, all []*member) error {
 		}
 	}
 	return nil
+}
+
+// hasReadInputs reports whether a member has read the arrivals of other members, and as much of the remaining views as its original.
+func (b *build) hasReadInputs(ctx context.Context, m *member) (bool, error) {
+	for _, input := range m.inputs {
+		if read, err := b.Views.HasRead(ctx, m.Pipeline, input.Pipeline, input.arrival); !read || input.arrival == 0 {
+			return false, err
+		}
+	}
+	return b.Views.HasReadAsFar(ctx, m.Pipeline)
 }
 
 // switchOver proposes the switch. A change set that the catalog rejects has become stale, and fails.

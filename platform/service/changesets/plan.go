@@ -46,6 +46,7 @@ type plan struct {
 	blocked  map[catalog.Object]bool // the objects that were refused
 	newViews map[string]bool         // see deploy.Intent
 	forced   map[string]bool         // the pipelines that are rebuilt, although an update would suffice
+	feeders  map[string]bool         // see deploy.Intent.Feeds
 
 	newTopics []*weirv1.CreateTopicRequest
 	topics    []catalog.TopicChange
@@ -53,7 +54,7 @@ type plan struct {
 
 // plan plans a request against the current catalog. An object that cannot be changed is a refusal in the result, not an error.
 func (s *Service) plan(ctx context.Context, r *Request) (*plan, error) {
-	before, forced := s.Deploy.Catalog(), map[string]bool{}
+	before, forced, feeders := s.Deploy.Catalog(), map[string]bool{}, map[string]bool{}
 	if _, ok := before.Namespace(r.Namespace); !ok {
 		return nil, errNoNamespace(r.Namespace)
 	}
@@ -70,14 +71,14 @@ func (s *Service) plan(ctx context.Context, r *Request) (*plan, error) {
 	}
 	for {
 		p := &plan{
-			Service: s, Request: r, before: before, draft: s.Deploy.NewDraft(before), forced: forced,
+			Service: s, Request: r, before: before, draft: s.Deploy.NewDraft(before), forced: forced, feeders: feeders,
 			changed: map[catalog.Object]bool{}, blocked: map[catalog.Object]bool{}, newViews: map[string]bool{},
 		}
 		if err := p.run(ctx); err != nil {
 			return nil, err
 		}
-		known := len(forced)
-		if err := p.planMembers(ctx); err != nil || len(forced) == known { // each further round rebuilds another pipeline
+		known := len(forced) + len(feeders)
+		if err := p.planMembers(ctx); err != nil || len(forced)+len(feeders) == known { // both sets only grow
 			return p, err
 		}
 	}

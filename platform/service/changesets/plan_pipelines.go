@@ -72,7 +72,7 @@ func versionOf(p *catalog.Pipeline) string {
 }
 
 func (p *plan) planPipeline(ctx context.Context, n *node) error {
-	intent := &deploy.Intent{Namespace: p.Namespace, Script: n.script, Rebuild: p.forced[n.GetName()], Follows: n.Dependent, NewViews: p.newViews}
+	intent := &deploy.Intent{Namespace: p.Namespace, Script: n.script, Rebuild: p.forced[n.GetName()], Follows: n.Dependent, NewViews: p.newViews, Feeds: p.feeders[n.GetName()]}
 	if n.Dependent {
 		var err error
 		if intent.Script, err = p.followingScript(ctx, n.existing); err != nil {
@@ -228,6 +228,9 @@ func (p *plan) planInput(ctx context.Context, member *node, r *pipelines.ViewRea
 	if err := lower.change.CheckBuildable(); lower.GetOutcome() == created && err != nil {
 		p.refuse(member, "apply the new pipeline first, or move the view to its own file",
 			"it has to be rebuilt from view %s, but the new pipeline %s cannot start before the switch, because %v", r.View, lower.GetName(), err)
+	}
+	if lower.GetOutcome() == rebuilt && len(lower.change.Reads) > 0 {
+		p.feeders[lower.GetName()] = true
 	}
 	lower.member, member.waits = true, true
 	return nil

@@ -3,7 +3,9 @@ package tables_test
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -135,4 +137,29 @@ func TestAPlainViewCannotCloseACycle(t *testing.T) {
 	u.wants(soldTable+"; CREATE VIEW v AS SELECT net FROM sales; CREATE MATERIALIZED VIEW m AS SELECT net FROM v; CREATE MATERIALIZED VIEW n AS SELECT net FROM m", "created")
 	u.wants("CREATE OR REPLACE VIEW v AS SELECT net + 1 AS net FROM n", "would depend on itself")
 	u.wants("SELECT SUM(net) AS n FROM v", "n\n110")
+}
+
+// The rebuilt view high reads base through the rebuilt view low, and through side, which keeps running.
+func TestADiamondIsRebuiltWhileRecordsArrive(t *testing.T) {
+	u, _ := withSales(t)
+	u.wants(soldTable+`; CREATE MATERIALIZED VIEW base AS SELECT SUM(net) AS n FROM sales; CREATE MATERIALIZED VIEW side AS SELECT n FROM base;
+		CREATE VIEW step AS SELECT n + 1 AS n FROM base; CREATE MATERIALIZED VIEW low AS SELECT n FROM step;
+		CREATE VIEW difference AS SELECT low.n - side.n AS n FROM low, side; CREATE MATERIALIZED VIEW high AS SELECT n FROM difference`, "created materialized view high")
+	u.await("SELECT * FROM high", "n\n1\n")
+	done := make(chan struct{})
+	var traffic sync.WaitGroup
+	defer traffic.Wait()
+	defer close(done)
+	traffic.Go(func() {
+		for {
+			select {
+			case <-done:
+				return
+			case <-time.After(10 * time.Millisecond):
+				u.publish(`{"net":1}`)
+			}
+		}
+	})
+	u.wants("CREATE OR REPLACE VIEW step AS SELECT n + 2 AS n FROM base; CREATE OR REPLACE VIEW difference AS SELECT 10 * (low.n - side.n) AS n FROM low, side", "rebuilt pipeline low", "rebuilt pipeline high")
+	u.wants("SELECT * FROM high", "n\n20\n")
 }

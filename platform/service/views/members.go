@@ -50,3 +50,27 @@ func (s *Service) HasRead(ctx context.Context, reader, upstream *catalog.Pipelin
 		return in.Pipeline == upstream.UID && in.Checkpoint != nil && in.Checkpoint.ID >= checkpoint
 	}), nil
 }
+
+// HasReadAsFar reports whether the last checkpoint of a member reflects each view that it shares with its original at the same
+// checkpoint as the original does, or at a later one.
+func (s *Service) HasReadAsFar(ctx context.Context, member *catalog.Pipeline) (bool, error) {
+	original, ok := s.options.Node.View().Pipeline(member.Succeeds.UID)
+	if !ok {
+		return true, nil
+	}
+	mine, err := s.tracker.latest(ctx, member)
+	if err != nil {
+		return false, err
+	}
+	theirs, err := s.tracker.latest(ctx, original)
+	if err != nil {
+		return false, err
+	}
+	return !slices.ContainsFunc(mine.inputs, func(in input) bool { return slices.ContainsFunc(theirs.inputs, in.precedes) }), nil
+}
+
+// precedes reports whether two inputs are from the same view, and the receiver has its earlier rows.
+func (in input) precedes(other input) bool {
+	return in.view == other.view && in.Pipeline == other.Pipeline && in.Stamp != other.Stamp && other.Checkpoint != nil &&
+		(in.Checkpoint == nil || in.Checkpoint.ID < other.Checkpoint.ID)
+}

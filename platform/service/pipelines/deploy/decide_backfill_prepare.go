@@ -178,10 +178,11 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 }
 
 // releaseViewSources lets a backfill follow its input views freely if its change set also builds one of them, because the original
-// has no position in the new view. All views are released, since they share one consistent log.
+// has no position in the new view. All views are released, since they share one consistent log. The same applies if it feeds another
+// member, whose epochs it could not serve from the positions of the paused original.
 func (b *rebuild) releaseViewSources() error {
 	reads, err := pipelines.ViewReadsOf(b.Graph)
-	if b.intent == nil || !slices.ContainsFunc(reads, func(r pipelines.ViewRead) bool { return b.intent.NewViews[r.View] }) {
+	if b.intent == nil || !b.intent.Feeds && !slices.ContainsFunc(reads, func(r pipelines.ViewRead) bool { return b.intent.NewViews[r.View] }) {
 		return err
 	}
 	for _, r := range reads {

@@ -68,6 +68,8 @@ type Intent struct {
 	Follows bool
 	// NewViews contains the materialized views that the change set creates or rebuilds.
 	NewViews map[string]bool
+	// Feeds is set if another pipeline is built from its views before the switch.
+	Feeds bool
 }
 
 // Plan decides how a pipeline reaches the definition of an intent. It prefers an update in place to a backfill, and both to a loss,
