@@ -219,8 +219,13 @@ func (p *projectTrial) awaitModel() {
 func (p *projectTrial) disturb(next design, change func()) {
 	steps := []string{failpoint.ChangeSetBegun, failpoint.WayMade, failpoint.BackfillPaused, failpoint.NameTaken, failpoint.DifferenceEmitted, failpoint.CheckpointCommit}
 	views, done := sharedViews(p.current, next), make(chan struct{})
-	before, after := rowsOf(p.current.rows(p.events), views), rowsOf(next.rows(p.events), views)
+	reads := 0
 	step := func() {
+		views := views
+		if reads++; reads%2 == 0 { // a single view is read without waiting for the others
+			views = views[reads/2%len(views):][:1]
+		}
+		before, after := rowsOf(p.current.rows(p.events), views), rowsOf(next.rows(p.events), views)
 		if got, err := p.read(views); err == nil && !slices.Equal(got, before) && !slices.Equal(got, after) {
 			p.Errorf("a query has mixed versions:\n   got %q\nbefore %q\n after %q", got, before, after)
 			<-done

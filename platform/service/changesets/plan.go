@@ -45,6 +45,7 @@ type plan struct {
 	changed  map[catalog.Object]bool // the definitions and materialized views whose meaning may change
 	blocked  map[catalog.Object]bool // the objects that were refused
 	newViews map[string]bool         // see deploy.Intent
+	readsNew map[*node]bool          // the results of forceIntermediates
 	forced   map[string]bool         // the pipelines that are rebuilt, although an update would suffice
 	feeders  map[string]bool         // see deploy.Intent.Feeds
 
@@ -72,7 +73,7 @@ func (s *Service) plan(ctx context.Context, r *Request) (*plan, error) {
 	for {
 		p := &plan{
 			Service: s, Request: r, before: before, draft: s.Deploy.NewDraft(before), forced: forced, feeders: feeders,
-			changed: map[catalog.Object]bool{}, blocked: map[catalog.Object]bool{}, newViews: map[string]bool{},
+			changed: map[catalog.Object]bool{}, blocked: map[catalog.Object]bool{}, newViews: map[string]bool{}, readsNew: map[*node]bool{},
 		}
 		if err := p.run(ctx); err != nil {
 			return nil, err
@@ -148,7 +149,7 @@ func (p *plan) isAffected(n *node) bool {
 		}
 		return false
 	}
-	return !n.Dependent || slices.ContainsFunc(n.uses, func(o catalog.Object) bool { return p.changed[o] })
+	return !n.Dependent || p.usesChanged(n) || n.isPipeline() && p.forced[n.GetName()]
 }
 
 // settle records the outcome of a node.

@@ -212,7 +212,10 @@ func (p *plan) planMembers(ctx context.Context) error {
 // planInput makes a view available to a member before the switch.
 func (p *plan) planInput(ctx context.Context, member *node, r *pipelines.ViewRead) error {
 	lower := p.producerOf(catalog.ObjectOf(catalog.ObjectTable, r.View))
-	if lower == nil || lower.change == nil {
+	if lower == nil {
+		return nil
+	}
+	if p.forceIntermediates(lower); lower.change == nil {
 		return nil
 	}
 	if lower.GetOutcome() == updated {
@@ -234,4 +237,24 @@ func (p *plan) planInput(ctx context.Context, member *node, r *pipelines.ViewRea
 	}
 	lower.member, member.waits = true, true
 	return nil
+}
+
+// forceIntermediates reports whether a node, which a member reads, depends on a view that the change set builds. It adds the pipelines
+// in between to forced, because the member would otherwise combine the results of both versions of that view.
+func (p *plan) forceIntermediates(n *node) bool {
+	depends, known := p.readsNew[n]
+	if known {
+		return depends
+	}
+	p.readsNew[n] = false // in case of a cycle
+	for _, o := range n.uses {
+		depends = depends || p.newViews[nameOf(o)]
+		for _, lower := range p.providers[o] {
+			depends = p.forceIntermediates(lower) || depends
+		}
+	}
+	if p.readsNew[n] = depends; depends && n.isPipeline() && (n.GetOutcome() == updated || n.change == nil && n.retirement == nil) {
+		p.forced[n.GetName()] = true
+	}
+	return depends
 }

@@ -3,12 +3,15 @@ package tables_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/weirstream/weir/platform/base/backoff"
 )
 
 const soldTable = "CREATE TABLE sales (city STRING, net INT, gross INT) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json')"
@@ -139,27 +142,34 @@ func TestAPlainViewCannotCloseACycle(t *testing.T) {
 	u.wants("SELECT SUM(net) AS n FROM v", "n\n110")
 }
 
-// The rebuilt view high reads base through the rebuilt view low, and through side, which keeps running.
+// The rebuilt view high subtracts side from the rebuilt view low. The statement of side does not change.
 func TestADiamondIsRebuiltWhileRecordsArrive(t *testing.T) {
-	u, _ := withSales(t)
-	u.wants(soldTable+`; CREATE MATERIALIZED VIEW base AS SELECT SUM(net) AS n FROM sales; CREATE MATERIALIZED VIEW side AS SELECT n FROM base;
-		CREATE VIEW step AS SELECT n + 1 AS n FROM base; CREATE MATERIALIZED VIEW low AS SELECT n FROM step;
-		CREATE VIEW difference AS SELECT low.n - side.n AS n FROM low, side; CREATE MATERIALIZED VIEW high AS SELECT n FROM difference`, "created materialized view high")
-	u.await("SELECT * FROM high", "n\n1\n")
-	done := make(chan struct{})
-	var traffic sync.WaitGroup
-	defer traffic.Wait()
-	defer close(done)
-	traffic.Go(func() {
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(10 * time.Millisecond):
-				u.publish(`{"net":1}`)
-			}
-		}
-	})
-	u.wants("CREATE OR REPLACE VIEW step AS SELECT n + 2 AS n FROM base; CREATE OR REPLACE VIEW difference AS SELECT 10 * (low.n - side.n) AS n FROM low, side", "rebuilt pipeline low", "rebuilt pipeline high")
-	u.wants("SELECT * FROM high", "n\n20\n")
+	for _, c := range []struct{ name, step, side, rebuilt, before, after string }{
+		{"side reads a common view", "base", "base", "", "1", "20"},
+		{"side reads low", "base", "low", "rebuilt pipeline side", "0", "0"},
+		{"side reads low, which reads a topic", "(SELECT SUM(net) AS n FROM sales)", "low", "rebuilt pipeline side", "0", "0"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			u, _ := withSales(t)
+			u.wants(soldTable+`; CREATE MATERIALIZED VIEW base AS SELECT SUM(net) AS n FROM sales; CREATE VIEW step AS SELECT n + 1 AS n FROM `+c.step+`;
+				CREATE MATERIALIZED VIEW low AS SELECT n FROM step; CREATE MATERIALIZED VIEW side AS SELECT n FROM `+c.side+`;
+				CREATE VIEW difference AS SELECT low.n - side.n AS n FROM low, side; CREATE MATERIALIZED VIEW high AS SELECT n FROM difference`, "created materialized view high")
+			u.await("SELECT * FROM high", "n\n"+c.before+"\n")
+			ctx, stop := context.WithCancel(t.Context())
+			var traffic sync.WaitGroup
+			defer traffic.Wait()
+			defer stop()
+			traffic.Go(func() {
+				for backoff.Sleep(ctx, 10*time.Millisecond) {
+					u.publish(`{"net":1}`)
+					if got := strings.Split(u.sql("SELECT * FROM high"), "\n"); got[0] == "n" && got[1] != c.before && got[1] != c.after {
+						t.Errorf("high has mixed versions: %q", got)
+					}
+				}
+			})
+			u.wants("CREATE OR REPLACE VIEW step AS SELECT n + 2 AS n FROM "+c.step+"; CREATE OR REPLACE VIEW difference AS SELECT 10 * (low.n - side.n) AS n FROM low, side",
+				"rebuilt pipeline low", c.rebuilt, "rebuilt pipeline high")
+			u.wants("SELECT * FROM high", "n\n"+c.after+"\n")
+		})
+	}
 }
