@@ -49,7 +49,7 @@ func TestVariablesAreLiterals(t *testing.T) {
 }
 
 func FuzzAValueCannotChangeTheStructureOfAFile(f *testing.F) {
-	for _, seed := range []string{"'; DROP TABLE t; --", "\"\nb: 1", "\\", "${var:v}", "# a"} {
+	for _, seed := range []string{"'; DROP TABLE t; --", "\"\nb: 1", "\\", "${var:v}", "# a", "\x7f\u0085\u2028\ufeff\ufffe\x00"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, value string) {

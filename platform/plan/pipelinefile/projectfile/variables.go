@@ -1,8 +1,8 @@
 package projectfile
 
 import (
-	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -79,8 +79,8 @@ func substituteYAML(text string, values map[string]syntax.Value) (string, *synta
 		case !defined:
 			return "", syntax.UndefinedVariable(at, name)
 		case n != nil && (n.Style != 0 || !value.Bare):
-			quoted, _ := json.Marshal(value.Text) // a string can always be encoded
-			if value.Text = string(quoted); n.Style != 0 {
+			// YAML accepts all of Go's escapes. JSON's would leave characters unescaped that YAML forbids, such as DEL.
+			if value.Text = strconv.Quote(value.Text); n.Style != 0 {
 				at.From, at.To = at.From-1, at.To+1
 			}
 		case !value.Bare && !inert.MatchString(value.Text):
