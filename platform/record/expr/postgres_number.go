@@ -35,6 +35,9 @@ func pgNumbers() map[string]pgFunction {
 			run: func(c *pgCall, a []Constant) (Constant, error) {
 				return checkedInteger(int128.Of(a[0].Int).Abs(), c.Type)
 			}},
+		"&": {least: 2, most: 2, bind: bindPgBitwise, run: func(_ *pgCall, a []Constant) (Constant, error) {
+			return Constant{Int: a[0].Int & a[1].Int}, nil
+		}},
 		"SIGN":  pgRounding("SIGN", nil),
 		"CEIL":  pgRounding("CEIL", nil),
 		"FLOOR": pgRounding("FLOOR", nil),
@@ -76,6 +79,14 @@ func bindPgArithmetic(p *pgBinder, a []*Node) *Node {
 	}
 	x, y = p.numeric(x), p.numeric(y)
 	return p.node(decimalResult(p.name, x.Type, y.Type), x, y)
+}
+
+func bindPgBitwise(p *pgBinder, a []*Node) *Node {
+	x, y := p.resolve(a[0], a[1].Type), p.resolve(a[1], a[0].Type)
+	if !x.Type.Kind.Integer() || !y.Type.Kind.Integer() {
+		return p.fail("operator does not exist: %s %s %s", pgTypeName(x.Type), p.name, pgTypeName(y.Type))
+	}
+	return p.node(sqltype.Of(max(x.Type.Kind, y.Type.Kind, sqltype.SmallInt)), x, y)
 }
 
 func pgArithmetic(operator byte) pgKernel {

@@ -52,7 +52,7 @@ var grammars = [...]grammar{
 			isStrength:         {"IS", "ISNULL", "NOTNULL"},
 			comparisonStrength: {"=", "<>", "!=", "<", "<=", ">", ">="},
 			patternStrength:    {"IN", "BETWEEN", "LIKE", "ILIKE", "SIMILAR", "NOT", "OVERLAPS"},
-			otherStrength:      {"||", "~", "~*", "~~", "~~*", "!~", "!~*", "!~~", "!~~*", "OPERATOR", "->", "->>"},
+			otherStrength:      {"||", "~", "~*", "~~", "~~*", "!~", "!~*", "!~~", "!~~*", "OPERATOR", "->", "->>", "&"},
 		}),
 		quote: `"`, quotes: "double quotes",
 	},
@@ -64,7 +64,7 @@ var flatStrengths = strengths(map[int][]string{
 		"IS", "ISNULL", "NOTNULL", "=", "<>", "!=", "<", "<=", ">", ">=",
 		"IN", "BETWEEN", "LIKE", "ILIKE", "SIMILAR", "NOT", "OVERLAPS", "~~", "~~*", "!~~", "!~~*",
 	},
-	otherStrength: {"||", "~", "~*", "!~", "!~*", "->", "->>"},
+	otherStrength: {"||", "~", "~*", "!~", "!~*", "->", "->>", "&"},
 })
 
 // strengths returns the strengths of a dialect's own operators and of those that the dialects share.
