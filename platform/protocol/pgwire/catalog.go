@@ -11,6 +11,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/sql/dialect"
 	sqlquery "github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/service/query"
@@ -27,17 +28,12 @@ type about struct {
 	names     []string
 	listed    bool
 	stored    map[string]bool // see isStored; nil until it is first called
+	described []*object       // see objects; nil until it is first called
+	failure   error           // the first that made the rows of a catalog incomplete
 }
 
 func (a *about) world() *dialect.SessionValues {
-	return &dialect.SessionValues{User: a.user, Database: a.namespace, Process: a.id, Setting: a.settings.get, Type: a.typeOf, Stored: a.isStored, Table: func(name string) uint32 {
-		for _, known := range a.tables() {
-			if known == name {
-				return numberOf(name)
-			}
-		}
-		return 0
-	}}
+	return &dialect.SessionValues{User: a.user, Database: a.namespace, Process: a.id, Setting: a.settings.get, Type: a.typeOf, Stored: a.isStored, Table: a.oidOf}
 }
 
 func (a *about) tables() []string {
@@ -143,17 +139,25 @@ var relations = map[string]*relation{
 	}},
 	"pg_class": {columns(`oid BIGINT, relname STRING, relnamespace BIGINT, relkind STRING, relowner BIGINT, relam BIGINT, relchecks INT, relnatts INT, relhasindex BOOLEAN, relhasrules BOOLEAN,
 		relhastriggers BOOLEAN, relrowsecurity BOOLEAN, relforcerowsecurity BOOLEAN, relispartition BOOLEAN, relispopulated BOOLEAN, reltablespace BIGINT, reloftype BIGINT, reltoastrelid BIGINT,
-		relpersistence STRING, relreplident STRING, reltuples DOUBLE, relpages INT, relacl STRING, reloptions STRING, relpartbound STRING`), func(a *about) (rows [][]any) {
-		for _, name := range a.tables() {
-			rows = append(rows, []any{numberOf(name), name, publicSchema, "r", 10, 2, 0, 0, false, false, false, false, false, false, true, 0, 0, 0, "p", "d", -1.0, 0, nil, nil, nil})
-		}
-		return rows
-	}},
+		relpersistence STRING, relreplident STRING, reltuples DOUBLE, relpages INT, relacl STRING, reloptions ARRAY<STRING>, relpartbound STRING`), (*about).classRows},
 	"pg_attribute": {columns(`attrelid BIGINT, attname STRING, atttypid BIGINT, attlen INT, atttypmod INT, attnum INT, attndims INT, attnotnull BOOLEAN, atthasdef BOOLEAN, attisdropped BOOLEAN,
 		attislocal BOOLEAN, attcollation BIGINT, attidentity STRING, attgenerated STRING, attstorage STRING, attstattarget INT, attcompression STRING, attacl STRING, attoptions STRING, attfdwoptions STRING`), func(a *about) (rows [][]any) {
-		a.eachColumn(func(table string, at int, c *weirv1.QueryColumn, t dialect.Type) {
-			rows = append(rows, []any{numberOf(table), c.GetName(), t.OID, t.Size, modifierOf(c.GetType(), t), at, 0, false, false, false, true, 0, "", "", "p", -1, "", nil, nil, nil})
+		add := func(oid uint32, at int, c *weirv1.QueryColumn, t dialect.Type, notNull bool) {
+			rows = append(rows, []any{oid, c.GetName(), t.OID, t.Size, modifierOf(c.GetType(), t), at, 0, notNull, false, false, true, 0, "", "", storageOf(t), -1, "", nil, nil, nil})
+		}
+		a.eachColumn(func(o *object, at int, c *weirv1.QueryColumn, t dialect.Type) {
+			add(o.oid, at, c, t, o.notNull(c.GetName()))
 		})
+		only, filtered := a.statement.OnlyTable()
+		for _, x := range a.indexes() {
+			if filtered && only != strconv.FormatUint(uint64(x.oid), 10) {
+				continue
+			}
+			for i, number := range a.columnNumbers(x) {
+				c := x.table.columns[number-1]
+				add(x.oid, i+1, c, dialect.TypeOf(c.GetType()), false)
+			}
+		}
 		return rows
 	}},
 	"pg_type": {columns("oid BIGINT, typname STRING, typnamespace BIGINT, typtype STRING, typcategory STRING, typlen INT, typelem BIGINT, typarray BIGINT, typrelid BIGINT, typbasetype BIGINT, typtypmod INT, typcollation BIGINT, typnotnull BOOLEAN, typdelim STRING, typinput STRING, typowner BIGINT, typndims INT, typdefault STRING, typisdefined BOOLEAN"), func(*about) (rows [][]any) {
@@ -166,7 +170,9 @@ var relations = map[string]*relation{
 		}
 		return rows
 	}},
-	"pg_am":   {columns("oid BIGINT, amname STRING, amtype STRING"), func(*about) [][]any { return [][]any{{2, "heap", "t"}} }},
+	"pg_am": {columns("oid BIGINT, amname STRING, amtype STRING"), func(*about) [][]any {
+		return [][]any{{heapMethod, "heap", "t"}, {btreeMethod, "btree", "i"}}
+	}},
 	"pg_user": {columns("usename STRING, usesysid BIGINT, usesuper BOOLEAN"), func(a *about) [][]any { return [][]any{{a.user, 10, false}} }},
 	"pg_roles": {columns("oid BIGINT, rolname STRING, rolsuper BOOLEAN, rolinherit BOOLEAN, rolcreaterole BOOLEAN, rolcreatedb BOOLEAN, rolcanlogin BOOLEAN, rolreplication BOOLEAN, rolbypassrls BOOLEAN, rolconnlimit INT, rolvaliduntil STRING"), func(a *about) [][]any {
 		return [][]any{{10, a.user, false, true, false, false, true, false, false, -1, nil}}
@@ -178,8 +184,10 @@ var relations = map[string]*relation{
 		return [][]any{{tablespace, "pg_default", 10, nil, nil}}
 	}},
 	"pg_tables": {columns("schemaname STRING, tablename STRING, tableowner STRING, hasindexes BOOLEAN"), func(a *about) (rows [][]any) {
-		for _, name := range a.tables() {
-			rows = append(rows, []any{"public", name, a.user, false})
+		for _, o := range a.objects() {
+			if o.isTable() {
+				rows = append(rows, []any{"public", o.Name, a.user, len(o.indexes) > 0})
+			}
 		}
 		return rows
 	}},
@@ -201,18 +209,26 @@ var relations = map[string]*relation{
 		return [][]any{{a.namespace, "public", a.user}}
 	}},
 	"information_schema.tables": {columns("table_catalog STRING, table_schema STRING, table_name STRING, table_type STRING, is_insertable_into STRING"), func(a *about) (rows [][]any) {
-		for _, name := range a.tables() {
-			rows = append(rows, []any{a.namespace, "public", name, "BASE TABLE", "NO"})
+		for _, o := range a.objects() {
+			kind := "BASE TABLE" // also for a materialized view, which PostgreSQL omits, so that all clients find it
+			if o.Kind == sqlfile.KindView {
+				kind = "VIEW"
+			}
+			rows = append(rows, []any{a.namespace, "public", o.Name, kind, "NO"})
 		}
 		return rows
 	}},
 	"information_schema.columns": {columns(`table_catalog STRING, table_schema STRING, table_name STRING, column_name STRING, ordinal_position INT, column_default STRING, is_nullable STRING, data_type STRING, udt_name STRING,
 		udt_schema STRING, character_maximum_length INT, numeric_precision INT, numeric_scale INT, datetime_precision INT, is_identity STRING, is_generated STRING, is_updatable STRING`), func(a *about) (rows [][]any) {
-		a.eachColumn(func(table string, at int, c *weirv1.QueryColumn, t dialect.Type) {
+		a.eachColumn(func(o *object, at int, c *weirv1.QueryColumn, t dialect.Type) {
 			if t.Category == "A" {
 				t.Name = "ARRAY"
 			}
-			row := []any{a.namespace, "public", table, c.GetName(), at, nil, "YES", t.Name, t.Internal, "pg_catalog"}
+			nullable := "YES"
+			if o.notNull(c.GetName()) {
+				nullable = "NO"
+			}
+			row := []any{a.namespace, "public", o.Name, c.GetName(), at, nil, nullable, t.Name, t.Internal, "pg_catalog"}
 			rows = append(rows, slices.Concat(row, sizesOf(c.GetType(), t), []any{"NO", "NEVER", "NO"}))
 		})
 		return rows
@@ -223,7 +239,8 @@ var relations = map[string]*relation{
 func relationOf(t dialect.Table) *relation {
 	empty := dialect.EmptyCatalog(t)
 	if empty == nil {
-		return relations[dialect.CatalogName(t)]
+		name := dialect.CatalogName(t)
+		return cmp.Or(relations[name], keyRelations[name], viewRelations[name])
 	}
 	r := &relation{rows: func(*about) [][]any { return nil }}
 	for _, column := range empty {
@@ -234,16 +251,16 @@ func relationOf(t dialect.Table) *relation {
 }
 
 // eachColumn visits the columns of the table that the statement filters by, or of all tables.
-func (a *about) eachColumn(visit func(table string, at int, c *weirv1.QueryColumn, t dialect.Type)) {
+func (a *about) eachColumn(visit func(o *object, at int, c *weirv1.QueryColumn, t dialect.Type)) {
 	only, filtered := a.statement.OnlyTable()
 	seen := 0
-	for _, name := range a.tables() {
-		if seen > maxCatalogRows || filtered && only != name && only != strconv.FormatUint(uint64(numberOf(name)), 10) {
+	for _, o := range a.objects() {
+		if seen > maxCatalogRows || filtered && only != o.Name && only != strconv.FormatUint(uint64(o.oid), 10) {
 			continue
 		}
-		for i, c := range a.columnsOf(name) {
+		for i, c := range a.columnsOfObject(o) {
 			seen++
-			visit(name, i+1, c, dialect.TypeOf(c.GetType()))
+			visit(o, i+1, c, dialect.TypeOf(c.GetType()))
 		}
 	}
 }
@@ -268,9 +285,10 @@ func (a *about) catalog() (views string, tables map[string]*query.Supplied, err 
 		tables[source] = table
 		views += fmt.Sprintf("CREATE VIEW `%s` AS SELECT * FROM %s; ", name, source)
 	}
-	return views, tables, nil
+	return views, tables, a.failure
 }
 
 var catalogTypes = map[string]sqltype.Type{
 	"STRING": sqltype.String(), "BOOLEAN": sqltype.Of(sqltype.Boolean), "INT": sqltype.Of(sqltype.Int), "BIGINT": sqltype.Of(sqltype.BigInt), "DOUBLE": sqltype.Of(sqltype.Double),
+	"ARRAY<SMALLINT>": {Kind: sqltype.Array, Elem: new(sqltype.Of(sqltype.SmallInt).Null())}, "ARRAY<STRING>": {Kind: sqltype.Array, Elem: new(sqltype.String().Null())},
 }

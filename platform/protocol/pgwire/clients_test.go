@@ -20,7 +20,9 @@ func TestClientLibrariesWork(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(clients, "installed")); err != nil && os.Getenv("CI") == "" {
 		t.Skip("the PostgreSQL client libraries are missing (.ci/pgclients.sh installs them)")
 	}
-	host, port, err := net.SplitHostPort(startWeir(t).PostgresAddress())
+	s := startWeir(t)
+	defineAccounts(t, s)
+	host, port, err := net.SplitHostPort(s.PostgresAddress())
 	check(t, err)
 	python := filepath.Join(clients, "python/bin/python")
 	for name, command := range map[string][]string{
@@ -67,9 +69,9 @@ func TestCatalogQueriesAreComplete(t *testing.T) {
 		"SELECT count(*) FROM pg_class WHERE relname = 'v' AND oid NOT IN (SELECT inhrelid FROM pg_inherits)": "1",
 		"SELECT (pg_catalog.current_schemas(false))[1], current_schemas(true), current_user FROM flink":       "public|{pg_catalog,public}|ann",
 		"SELECT mean FROM flink":                   "1",
-		"SELECT count(*) FROM pg_catalog.pg_views": "0",
-		"SELECT tablename FROM pg_tables WHERE tablename = 'v' UNION SELECT viewname FROM pg_views":           "v",
-		"SELECT relname, viewname FROM pg_class LEFT JOIN pg_views ON viewname = relname WHERE relname = 'v'": "v|NULL",
+		"SELECT count(*) FROM pg_catalog.pg_rules": "0",
+		"SELECT tablename FROM pg_tables WHERE tablename = 'samples' UNION SELECT rulename FROM pg_rules":     "samples",
+		"SELECT relname, rulename FROM pg_class LEFT JOIN pg_rules ON rulename = relname WHERE relname = 'v'": "v|NULL",
 		"SELECT pid, now() - query_start FROM pg_stat_activity":                                               "",
 	} {
 		if got := run(t.Context(), conn, sql).String(); got != want {

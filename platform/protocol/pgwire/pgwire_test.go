@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/base/admission"
 	"github.com/weirstream/weir/platform/plan/sql/dialect"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/query"
 )
 
@@ -49,6 +50,12 @@ func (numbers) DescribeStatement(context.Context, *query.Statement) ([]*weirv1.Q
 	return numberColumn, nil
 }
 func (numbers) Tables(context.Context, string) []string { return []string{"numbers"} }
+func (numbers) Relations(context.Context, string) []query.Relation {
+	return []query.Relation{{Name: "numbers", Kind: sqlfile.KindTable}}
+}
+func (numbers) ViewQueries(context.Context, string, string) (map[string]string, error) {
+	return nil, nil
+}
 func (numbers) Columns(context.Context, string, string) ([]*weirv1.QueryColumn, error) {
 	return numberColumn, nil
 }

@@ -49,7 +49,7 @@ func TestQueriesOfTheLastReleaseKeepTheirResults(t *testing.T) {
 			"SELECT CURRENT_DATE, CURRENT_USER, timestamptz '2020-01-01', 1::int, json_array(1)":   "current_date current_user ?column? int4 json_array",
 			"SELECT (count(*)), count(*), CAST(max(n) AS text), (SELECT 1), max(n) AS Most FROM v": "?column? count max ?column? most",
 			"SELECT n IS DISTINCT FROM 1, abs(n) FROM v":                                           "EXPR$0 abs",
-			"SELECT indrelid, NULL, a.b::text FROM pg_index":                                       "indrelid NULL b",
+			"SELECT indrelid, NULL, a.b::text FROM pg_depend":                                      "indrelid NULL b",
 			"SELECT ts::timestamp with local time zone, ts::timestamp with time zone, v.n FROM v":  "?column? ts n",
 			"SELECT 1::dec, CAST(1 AS dec(3,1)), 1::decimal, n::dec FROM v":                        "text text numeric n",
 			"SELECT CAST('{1}' AS int[][]), CAST('{1}' AS int[1]), CAST('{1}' AS int[])":           "?column? ?column? int4",
@@ -80,14 +80,14 @@ func TestQueriesOfTheLastReleaseKeepTheirResults(t *testing.T) {
 			"SELECT CAST(1 AS bigint unsigned), CAST('a' AS text COLLATE \"C\"), CAST(NULL AS int NOT NULL)": "1|a|NULL",
 			"SELECT n > 0 AS unknown, count(*) FROM v WHERE n < 0 GROUP BY unknown":                          "f|1",
 
-			"SELECT indkey FROM pg_index ORDER BY indkey[1:2] FETCH FIRST 1 ROW WITH TIES":               "",
-			"SELECT indkey FROM pg_index rows GROUP BY ROLLUP (a @> b) WINDOW w AS (GROUPS 1 PRECEDING)": "",
-			"SELECT indkey FROM pg_index JOIN v WHERE true":                                              "",
-			"SELECT indkey FROM pg_index JOIN v USING (v.k)":                                             "",
-			"SELECT indkey FROM pg_index LEFT SEMI JOIN v ON true":                                       "",
-			"SELECT indkey FROM pg_index NATURAL v":                                                      "",
-			"SELECT indkey FROM v JOIN v w USING (k) AS j JOIN pg_index ON true":                         "",
-			"SELECT (SELECT indkey FROM pg_index TABLESAMPLE system (1)) IS NULL":                        "t",
+			"SELECT indkey FROM pg_depend ORDER BY indkey[1:2] FETCH FIRST 1 ROW WITH TIES":               "",
+			"SELECT indkey FROM pg_depend rows GROUP BY ROLLUP (a @> b) WINDOW w AS (GROUPS 1 PRECEDING)": "",
+			"SELECT indkey FROM pg_depend JOIN v WHERE true":                                              "",
+			"SELECT indkey FROM pg_depend JOIN v USING (v.k)":                                             "",
+			"SELECT indkey FROM pg_depend LEFT SEMI JOIN v ON true":                                       "",
+			"SELECT indkey FROM pg_depend NATURAL v":                                                      "",
+			"SELECT indkey FROM v JOIN v w USING (k) AS j JOIN pg_depend ON true":                         "",
+			"SELECT (SELECT indkey FROM pg_depend TABLESAMPLE system (1)) IS NULL":                        "t",
 		} {
 			if got := run(t.Context(), conn, sql).String(); got != want {
 				t.Errorf("%s\ngot  %s\nwant %s", sql, got, want)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/panics"
@@ -103,6 +104,9 @@ func (m *meaning) described(from []*weirv1.QueryColumn, formats []int16) ([]colu
 	out := make([]column, len(from))
 	for i, c := range from {
 		out[i] = column{name: names[i], kind: c.GetType(), Type: dialect.TypeOf(c.GetType())}
+		if m.about != nil && out[i].OID == pgtype.TextArrayOID && m.about.statement.AggregatesNames(i, len(from)) {
+			out[i].Type, _ = dialect.TypeByOID(pgtype.NameArrayOID)
+		}
 		if len(formats) > 0 {
 			out[i].format = formats[min(i, len(formats)-1)]
 		}

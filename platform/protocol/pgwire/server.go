@@ -44,6 +44,9 @@ type Queries interface {
 	PrepareParsedLookup(p *syntax.Parsed) query.Lookup
 	DescribeStatement(ctx context.Context, s *query.Statement) ([]*weirv1.QueryColumn, error)
 	Tables(ctx context.Context, namespace string) []string
+	Relations(ctx context.Context, namespace string) []query.Relation
+	// ViewQueries returns only what the principal of ctx may see.
+	ViewQueries(ctx context.Context, namespace, kind string) (map[string]string, error)
 	Columns(ctx context.Context, namespace, table string) ([]*weirv1.QueryColumn, error)
 }
 

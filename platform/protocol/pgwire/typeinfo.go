@@ -49,6 +49,17 @@ func modifierOf(kind string, t dialect.Type) int {
 	return -1
 }
 
+// storageOf returns the code of a type's storage strategy in PostgreSQL: plain, main or extended.
+func storageOf(t dialect.Type) string {
+	switch {
+	case t.Size > 0:
+		return "p"
+	case t.Internal == "numeric":
+		return "m"
+	}
+	return "x"
+}
+
 // sizesOf returns the length, numeric precision, numeric scale and datetime precision of a type.
 func sizesOf(kind string, t dialect.Type) []any {
 	switch first, second, sized := typeArguments(kind); {

@@ -31,7 +31,8 @@ var PostgresKeywords = []KeywordCategory{
 		xmlroot xmlserialize xmltable`)},
 }
 
-func pgQuoteIdent(s string) string {
+// PostgresIdentifier returns a name with the quotes that PostgreSQL requires for it, like quote_ident.
+func PostgresIdentifier(s string) string {
 	if plainIdentifier.MatchString(s) && !slices.ContainsFunc(PostgresKeywords, func(c KeywordCategory) bool { return slices.Contains(c.Words, s) }) {
 		return s
 	}
@@ -86,7 +87,7 @@ func pgFormat(c *pgCall, a []Constant) (Constant, error) {
 			out.WriteString("NULL")
 		case a[at].Null:
 		case kind == "I":
-			out.WriteString(pgQuoteIdent(pgText(c.arg(at), &a[at], c.zone)))
+			out.WriteString(PostgresIdentifier(pgText(c.arg(at), &a[at], c.zone)))
 		case kind == "L":
 			out.WriteString(pgQuoteLiteral(pgText(c.arg(at), &a[at], c.zone)))
 		default:

@@ -74,7 +74,7 @@ func pgStrings() map[string]pgFunction {
 		"UPPER":       stringMapping(strings.ToUpper),
 		"LOWER":       stringMapping(strings.ToLower),
 		"INITCAP":     stringMapping(pgInitcap),
-		"QUOTE_IDENT": stringMapping(pgQuoteIdent),
+		"QUOTE_IDENT": stringMapping(PostgresIdentifier),
 		"BPCHAR INPUT": stringFunction(1, func(a []Constant) (string, error) {
 			if strings.HasSuffix(a[0].Text, " ") {
 				return "", errors.New("a bpchar value with trailing spaces is not supported; cast to text instead")

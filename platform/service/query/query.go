@@ -43,6 +43,7 @@ type Pipelines interface {
 	ModuleNames(namespace string) []string
 	Views(ctx context.Context, namespace string) ([]pipelines.View, error)
 	Tables(namespace string) []*catalog.Table
+	StoredText(ctx context.Context, graph, spec catalog.Digest) ([]byte, error)
 	HasSecret(namespace, name string) bool
 	// Infer adds the columns that a script leaves to external systems.
 	Infer(ctx context.Context, namespace string, script *frontend.Script, how pipelines.Inference) (*frontend.Script, error)
@@ -89,12 +90,13 @@ type Service struct {
 	options   Options
 	running   *admission
 	number    *atomic.Uint64
+	keys      *declaredKeys
 	nonFinite bool // see KeepNonFinite
 }
 
 // New returns the service.
 func New(o Options) *Service {
-	return &Service{options: o, running: newAdmission(), number: new(atomic.Uint64)}
+	return &Service{options: o, running: newAdmission(), number: new(atomic.Uint64), keys: new(declaredKeys)}
 }
 
 // Run runs a query over the current contents of its topics.

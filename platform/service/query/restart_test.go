@@ -25,6 +25,9 @@ func (*sweeping) Module(context.Context, string, string) (planner.Module, bool) 
 func (*sweeping) ModuleNames(string) []string    { return nil }
 func (*sweeping) HasSecret(string, string) bool  { return false }
 func (*sweeping) Tables(string) []*catalog.Table { return nil }
+func (*sweeping) StoredText(context.Context, catalog.Digest, catalog.Digest) ([]byte, error) {
+	return nil, nil
+}
 func (*sweeping) Infer(_ context.Context, _ string, script *frontend.Script, _ pipelines.Inference) (*frontend.Script, error) {
 	return script, nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // Supplied is a table whose rows the caller of a query provides, such as a system catalog.
-// Its values are nil, strings, booleans, float64 or integers of any size.
+// Its values are nil, strings, booleans, float64, integers of any size, or slices of these.
 type Supplied struct {
 	Fields []query.Field
 	Rows   [][]any
@@ -111,6 +111,13 @@ func appendValue(c *frame.ColumnBuilder, v reflect.Value) bool {
 		c.AppendFloat64(v.Float())
 	case v.Kind() == reflect.Bool:
 		c.AppendBool(v.Bool())
+	case v.Kind() == reflect.Slice:
+		c.AppendList()
+		for i := range v.Len() {
+			if !appendValue(c.Child(0), v.Index(i)) {
+				return false
+			}
+		}
 	default:
 		c.AppendString(v.String())
 	}

@@ -49,10 +49,10 @@ var fixedCalls = map[string]constant{
 	"pg_advisory_unlock_all": {"TEXT", ""}, "pg_is_in_recovery": no, "pg_encoding_to_char": {"TEXT", "UTF8"}, "pg_my_temp_schema": {"NUMBER", "0"},
 	"pg_table_is_visible": yes, "pg_type_is_visible": yes, "pg_function_is_visible": yes, "pg_is_other_temp_schema": no,
 	"has_table_privilege": yes, "has_schema_privilege": yes, "has_database_privilege": yes, "has_column_privilege": yes, "has_any_column_privilege": yes,
-	"pg_get_expr": nullString, "pg_get_viewdef": nullString, "pg_get_constraintdef": nullString, "pg_get_indexdef": nullString, "pg_get_partkeydef": nullString,
+	"pg_get_expr": nullString, "pg_get_partkeydef": nullString,
 	"pg_get_triggerdef": nullString, "obj_description": nullString, "col_description": nullString, "shobj_description": nullString,
 	"pg_tablespace_location": nullString, "pg_get_serial_sequence": nullString,
-	"pg_table_size": nullNumber, "pg_relation_size": nullNumber, "pg_total_relation_size": nullNumber, "pg_database_size": nullNumber,
+	"pg_table_size": nullNumber, "pg_relation_size": nullNumber, "pg_total_relation_size": nullNumber, "pg_database_size": nullNumber, "pg_stat_get_numscans": nullNumber,
 }
 
 var readPrivilege = lazyregexp.New(`(?i)select|usage|connect`)
@@ -105,6 +105,9 @@ func (r *resolver) call(c *syntax.Call) syntax.Expr {
 	}
 	if len(args) == 0 {
 		return nil
+	}
+	if functionTable(c) != "" {
+		return r.definition(c)
 	}
 	value := args[0]
 	if cast, ok := value.(*syntax.Cast); ok {

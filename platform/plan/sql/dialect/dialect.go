@@ -88,6 +88,11 @@ func (s *Statement) tree() syntax.Statement {
 			s.tables = append(s.tables, tableOf(name))
 		}
 		return true
+	}, Expr: func(e *syntax.Expr) bool {
+		if name := functionTable(*e); name != "" {
+			s.tables = append(s.tables, Table{Name: name})
+		}
+		return true
 	}}.Walk(s.written)
 	return s.written
 }

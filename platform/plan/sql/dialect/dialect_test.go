@@ -40,15 +40,15 @@ func TestResolvedQueriesEqualTheirFlinkForms(t *testing.T) {
 		`SELECT version(), current_user, 'revenue'::regclass::oid`:    "SELECT 'PostgreSQL server_version of 15', 'ann', 20000::BIGINT",
 		`SELECT user FROM clicks`:                                     "SELECT user FROM clicks",
 		`SELECT relname COLLATE pg_catalog.default`:                   "SELECT relname",
-		`SELECT (SELECT d.adbin FROM pg_catalog.pg_attrdef d WHERE d.x = a.x), EXISTS(SELECT 1 FROM pg_index) FROM pg_catalog.pg_attribute a`: "SELECT NULL, FALSE FROM pg_attribute a",
-		`SELECT (SELECT string_agg(a, ',' ORDER BY a[1:2]) FROM pg_enum), pg_get_expr(a #> b)`:                                                "SELECT NULL, CAST(NULL AS STRING)",
-		`SELECT 1 FROM t LEFT JOIN (SELECT a ^ 2 AS b FROM pg_enum) e ON true`:                                                                "SELECT 1 FROM t LEFT JOIN (SELECT CAST(NULL AS BIGINT) AS b WHERE FALSE) e ON TRUE",
-		`SELECT 1 WHERE s IN (SELECT trim(s[1]) FROM string_to_array(current_setting('search_path'), ',') s)`:                                 "SELECT 1 WHERE s IN ('public')",
-		`SELECT quote_ident(table_name) FROM information_schema.tables WHERE (parse_ident('a.b'))[1] = 'x'`:                                   "SELECT quote_ident(table_name) FROM `information_schema.tables` WHERE ARRAY['a', 'b'][1] = 'x'",
-		`SELECT floor(x) AS "t", city, count(*) AS value FROM r GROUP BY 1, city, (a, b) ORDER BY 1`:                                          "SELECT floor(x) AS t, city, count(*) AS `value` FROM r GROUP BY floor(x), city, (a, b) ORDER BY 1",
-		`SELECT x + 1 t, n + 1 AS n FROM (SELECT y, 1 FROM z GROUP BY 1) GROUP BY t, n`:                                                       "SELECT x + 1 t, n + 1 AS n FROM (SELECT y, 1 FROM z GROUP BY y) GROUP BY x + 1, n",
-		`SELECT x + 1 AS rows FROM t GROUP BY rows`:                                                                                           "SELECT x + 1 AS `rows` FROM t GROUP BY x + 1",
-		`SELECT 1 WHERE city = $2 AND n > $1 AND $3`:                                                                                          "SELECT 1 WHERE city = 'two' AND n > CAST('1' AS INT) AND NULL",
+		`SELECT (SELECT d.adbin FROM pg_catalog.pg_attrdef d WHERE d.x = a.x), EXISTS(SELECT 1 FROM pg_depend) FROM pg_catalog.pg_attribute a`: "SELECT NULL, FALSE FROM pg_attribute a",
+		`SELECT (SELECT string_agg(a, ',' ORDER BY a[1:2]) FROM pg_enum), pg_get_expr(a #> b)`:                                                 "SELECT NULL, CAST(NULL AS STRING)",
+		`SELECT 1 FROM t LEFT JOIN (SELECT a ^ 2 AS b FROM pg_enum) e ON true`:                                                                 "SELECT 1 FROM t LEFT JOIN (SELECT CAST(NULL AS BIGINT) AS b WHERE FALSE) e ON TRUE",
+		`SELECT 1 WHERE s IN (SELECT trim(s[1]) FROM string_to_array(current_setting('search_path'), ',') s)`:                                  "SELECT 1 WHERE s IN ('public')",
+		`SELECT quote_ident(table_name) FROM information_schema.tables WHERE (parse_ident('a.b'))[1] = 'x'`:                                    "SELECT quote_ident(table_name) FROM `information_schema.tables` WHERE ARRAY['a', 'b'][1] = 'x'",
+		`SELECT floor(x) AS "t", city, count(*) AS value FROM r GROUP BY 1, city, (a, b) ORDER BY 1`:                                           "SELECT floor(x) AS t, city, count(*) AS `value` FROM r GROUP BY floor(x), city, (a, b) ORDER BY 1",
+		`SELECT x + 1 t, n + 1 AS n FROM (SELECT y, 1 FROM z GROUP BY 1) GROUP BY t, n`:                                                        "SELECT x + 1 t, n + 1 AS n FROM (SELECT y, 1 FROM z GROUP BY y) GROUP BY x + 1, n",
+		`SELECT x + 1 AS rows FROM t GROUP BY rows`:                                                                                            "SELECT x + 1 AS `rows` FROM t GROUP BY x + 1",
+		`SELECT 1 WHERE city = $2 AND n > $1 AND $3`:                                                                                           "SELECT 1 WHERE city = 'two' AND n > CAST('1' AS INT) AND NULL",
 	} {
 		script := syntax.Parse(nil, flink)
 		want, errs := script.Statements, script.Errors
@@ -63,8 +63,8 @@ func TestResolvedQueriesEqualTheirFlinkForms(t *testing.T) {
 // The mark § precedes the position of the error.
 func TestSyntaxErrorsInRemainingPartsAreReported(t *testing.T) {
 	for _, marked := range []string{
-		`SELECT "ä", a §^ b FROM t`, `SELECT 1 + §FROM t`, `SELECT f(a §SEPARATOR b), c ^ d`, `SELECT count(*) §^ 2 FROM pg_index`, `SELECT 1 FROM t x §y`,
-		`SELECT (SELECT a ^ b FROM pg_index), 1 LIMIT 1 §FOR UPDATE`, `SELECT 1 FROM a JOIN b ON a.x §@> b.x`, `SELECT §ARRAY(SELECT 1)`, `SELECT a::§`,
+		`SELECT "ä", a §^ b FROM t`, `SELECT 1 + §FROM t`, `SELECT f(a §SEPARATOR b), c ^ d`, `SELECT count(*) §^ 2 FROM pg_depend`, `SELECT 1 FROM t x §y`,
+		`SELECT (SELECT a ^ b FROM pg_depend), 1 LIMIT 1 §FOR UPDATE`, `SELECT 1 FROM a JOIN b ON a.x §@> b.x`, `SELECT §ARRAY(SELECT 1)`, `SELECT a::§`,
 	} {
 		if _, err := resolve(t, strings.Replace(marked, "§", "", 1)); err == nil || err.From != strings.Index(marked, "§") {
 			t.Errorf("%s: got %#v", marked, err)
@@ -116,7 +116,7 @@ func TestParameterTypesAreInferredFromContext(t *testing.T) {
 }
 
 func TestParametersInUnsupportedSyntaxHaveTypes(t *testing.T) {
-	statements, err := Parse("SELECT f(a ORDER BY $1::int), g(a) FILTER (WHERE $4) FROM pg_index WHERE (n = $2 AND a @> b OR at > $3)")
+	statements, err := Parse("SELECT f(a ORDER BY $1::int), g(a) FILTER (WHERE $4) FROM pg_depend WHERE (n = $2 AND a @> b OR at > $3)")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,20 +128,27 @@ func TestParametersInUnsupportedSyntaxHaveTypes(t *testing.T) {
 
 func TestCatalogsOfUnsupportedObjectsAreEmpty(t *testing.T) {
 	for in, want := range map[string]bool{
-		"SELECT pol.polname FROM pg_catalog.pg_policy pol WHERE pol.polrelid = '1'":                              true,
-		"SELECT pubname FROM pg_publication p, pg_class c UNION SELECT pubname FROM pg_publication_rel":          true,
-		"SELECT pubname FROM pg_publication p UNION SELECT relname FROM pg_class":                                false,
-		"SELECT c.relname FROM pg_class c LEFT JOIN pg_catalog.pg_index i ON i.indrelid = c.oid":                 false,
-		"SELECT c.relname FROM pg_class c JOIN pg_catalog.pg_index i ON i.indrelid = c.oid":                      true,
-		"SELECT a FROM (SELECT b FROM pg_class JOIN (SELECT c FROM pg_constraint) AS x ON true) AS y GROUP BY a": true,
-		"SELECT DISTINCT ON (a) a[1:2], b ->> 'c' FROM pg_index WHERE a @> b ORDER BY 1 USING < FOR UPDATE":      true,
-		"SELECT count(*) ^ 2 FROM pg_index":                                 false,
-		"SELECT 1 FROM pg_index LIMIT 1 FOR UPDATE UNION SELECT 1":          false,
-		"SELECT count(*) FROM pg_index":                                     false,
-		"SELECT 1 FROM pg_index RIGHT JOIN pg_class ON true":                false,
+		"SELECT pol.polname FROM pg_catalog.pg_policy pol WHERE pol.polrelid = '1'":                           true,
+		"SELECT pubname FROM pg_publication p, pg_class c UNION SELECT pubname FROM pg_publication_rel":       true,
+		"SELECT pubname FROM pg_publication p UNION SELECT relname FROM pg_class":                             false,
+		"SELECT c.relname FROM pg_class c LEFT JOIN pg_catalog.pg_depend i ON i.indrelid = c.oid":             false,
+		"SELECT c.relname FROM pg_class c JOIN pg_catalog.pg_depend i ON i.indrelid = c.oid":                  true,
+		"SELECT a FROM (SELECT b FROM pg_class JOIN (SELECT c FROM pg_trigger) AS x ON true) AS y GROUP BY a": true,
+		"SELECT DISTINCT ON (a) a[1:2], b ->> 'c' FROM pg_depend WHERE a @> b ORDER BY 1 USING < FOR UPDATE":  true,
+		"SELECT a ^ 2 FROM pg_class, pg_constraint c WHERE true AND c.contype IN ('f', 'c')":                  true,
+		"SELECT 1 FROM information_schema.table_constraints WHERE constraint_type = 'UNIQUE'":                 true,
+		"SELECT 1 FROM pg_constraint WHERE contype IN ('f', 'p')":                                             false,
+		"SELECT 1 FROM pg_constraint WHERE contype NOT IN ('f')":                                              false,
+		"SELECT 1 FROM pg_constraint WHERE contype = 'f' OR true":                                             false,
+		"SELECT 1 FROM pg_constraint c, orders o WHERE o.contype = 'f'":                                       false,
+		"SELECT 1 FROM orders WHERE contype = 'f'":                                                            false,
+		"SELECT count(*) ^ 2 FROM pg_depend":                                                                  false,
+		"SELECT 1 FROM pg_depend LIMIT 1 FOR UPDATE UNION SELECT 1":                                           false,
+		"SELECT count(*) FROM pg_depend":                                                                      false,
+		"SELECT 1 FROM pg_depend RIGHT JOIN pg_class ON true":                                                 false,
 		"SELECT * FROM pg_orders":                                           false,
 		"SELECT 1 FROM revenue":                                             false,
-		"SELECT (SELECT 1 FROM pg_index) FROM pg_class":                     false,
+		"SELECT (SELECT 1 FROM pg_depend) FROM pg_class":                    false,
 		"SELECT extversion FROM pg_extension WHERE extname = 'timescaledb'": true,
 	} {
 		statements, err := Parse(in)
@@ -157,7 +164,8 @@ func TestCatalogsOfUnsupportedObjectsAreEmpty(t *testing.T) {
 // Any input results in a tree or an error, and all positions are within the input.
 func FuzzParse(f *testing.F) {
 	for _, s := range []string{`SELECT "a"::int, E'\x41' FROM t WHERE b ~ '^(x)$' AND c IN ($1, '2')`, `CAST(x AS`, `a::`, `interval '5 min'`, `OPERATOR(`, `pg_catalog.`, `information_schema.`, `date_trunc('a',`, `COLLATE x.`,
-		`SELECT a ^ b c, f(x ORDER BY y) FROM (SELECT * FROM pg_index) i JOIN t ON a @> ANY($1) GROUP BY 1, c`, `DECLARE c CURSOR FOR SELECT $1`, `COPY t (a) TO STDOUT csv`} {
+		`SELECT a ^ b c, f(x ORDER BY y) FROM (SELECT * FROM pg_depend) i JOIN t ON a @> ANY($1) GROUP BY 1, c`, `DECLARE c CURSOR FOR SELECT $1`, `COPY t (a) TO STDOUT csv`,
+		`SELECT unnest(indkey), (_pg_expandarray(a)).n, ARRAY(SELECT b ORDER BY 1), indrelid::regclass, pg_get_indexdef(c, 1, true) FROM pg_index, unnest(indkey, d) WHERE e = ANY(indkey)`} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, in string) {

@@ -2,6 +2,7 @@ package dialect
 
 import (
 	_ "embed"
+	"slices"
 	"strings"
 	"sync"
 
@@ -76,7 +77,49 @@ func readsNothing(body syntax.Body) bool {
 		}
 		return readsNothing(b.Left) && readsNothing(b.Right)
 	case *syntax.Select:
-		return isEmptyTable(b.From)
+		return isEmptyTable(b.From) || excludesPrimaryKeys(b.Where, b.From)
+	}
+	return false
+}
+
+// constraintTypes maps the columns that contain the type of a constraint to their catalog and their value for a primary key.
+var constraintTypes = map[string]struct{ catalog, primary string }{
+	"contype": {"pg_constraint", "p"}, "constraint_type": {"information_schema.table_constraints", "PRIMARY KEY"},
+}
+
+// excludesPrimaryKeys reports whether a condition requires another type of constraint, none of which Weir has.
+func excludesPrimaryKeys(condition syntax.Expr, from syntax.Table) bool {
+	var operands []syntax.Expr
+	switch c := condition.(type) {
+	case *syntax.Call:
+		if c.Operator && c.Name.Text == "AND" {
+			return excludesPrimaryKeys(c.Args[0], from) || excludesPrimaryKeys(c.Args[1], from)
+		}
+		if c.Operator && c.Name.Text == "=" {
+			operands = c.Args
+		}
+	case *syntax.In:
+		if !c.Not {
+			operands = append([]syntax.Expr{c.Value}, c.List...)
+		}
+	}
+	if len(operands) < 2 {
+		return false
+	}
+	column, ok := constraintTypes[columnName(operands[0])]
+	return ok && providesColumn(from, column.catalog, operands[0].(*syntax.Column)) && !slices.ContainsFunc(operands[1:], func(e syntax.Expr) bool {
+		value, literal := stringOf(e)
+		return !literal || value == column.primary
+	})
+}
+
+// providesColumn reports whether a FROM clause contains a catalog that matches the qualifier of a column, if it has one.
+func providesColumn(from syntax.Table, catalog string, c *syntax.Column) bool {
+	switch t := from.(type) {
+	case *syntax.TableName:
+		return CatalogName(tableOf(t)) == catalog && (len(c.Parts) == 1 || c.Parts[len(c.Parts)-2].Text == tableName(t).Text)
+	case *syntax.Join:
+		return providesColumn(t.Left, catalog, c) || providesColumn(t.Right, catalog, c)
 	}
 	return false
 }

@@ -22,7 +22,10 @@ func (s *Statement) Resolve(session *SessionValues, arguments []syntax.Argument)
 	}
 	s.foldAliases(parsed.Statement, session)
 	r := &resolver{Statement: s, session: session}
-	syntax.Visitor{Query: r.declare, Select: r.groupBy, Expr: r.expr, Table: r.table}.Walk(parsed.Statement)
+	if s.readsKeys() {
+		r.arrays = newKeyArrays(parsed.Statement)
+	}
+	syntax.Visitor{Query: r.declare, Select: r.selection, Expr: r.expr, Table: r.table}.Walk(parsed.Statement)
 	if r.err != nil {
 		return nil, r.err
 	}
@@ -35,7 +38,17 @@ type resolver struct {
 	session *SessionValues
 	err     *syntax.Error // the first in the text
 	from    *bool         // see hasFrom; nil until it is called
+	arrays  *keyArrays    // nil unless the statement reads keys
 	grouping
+}
+
+func (r *resolver) selection(s *syntax.Select) {
+	if r.groupBy(s); r.arrays != nil {
+		r.arrays.expand(s)
+	}
+	for i := range s.Items {
+		s.Items[i].Value = relationName(s.Items[i].Value)
+	}
 }
 
 func (r *resolver) fail(err *syntax.Error) {
@@ -53,6 +66,11 @@ func (r *resolver) expr(e *syntax.Expr) bool {
 
 // replacement returns the expression that takes the place of e, or nil if e remains.
 func (r *resolver) replacement(e syntax.Expr) syntax.Expr {
+	if r.arrays != nil {
+		if out := r.arrays.replacement(e); out != nil {
+			return out
+		}
+	}
 	switch e := e.(type) {
 	case *syntax.Invalid:
 		r.fail(e.Err)
@@ -66,6 +84,12 @@ func (r *resolver) replacement(e syntax.Expr) syntax.Expr {
 	case *syntax.Cast:
 		if table, ok := stringOf(e.Value); ok && e.Type.Name == "REGCLASS" {
 			return r.tableOID(e, table)
+		}
+		if functionTable(e) == RelationNames {
+			return e.Value
+		}
+		if e.Type.Name == "STRING" || e.Type.Name == "VARCHAR" {
+			e.Value = relationName(e.Value)
 		}
 	case *syntax.Call:
 		if !e.Operator {
@@ -107,7 +131,9 @@ func (r *resolver) subquery(e *syntax.Subquery) syntax.Expr {
 }
 
 func (r *resolver) table(table *syntax.Table) bool {
-	*table = catalogOfCall(*table)
+	if *table = catalogOfCall(*table); r.arrays != nil {
+		*table = r.arrays.table(*table)
+	}
 	switch t := (*table).(type) {
 	case *syntax.TableName:
 		t.Parts = withoutSystemSchemas(t.Parts)

@@ -17,6 +17,8 @@ func (p *parser) postgresPrimary() Expr {
 		p.at++
 		query := p.bracket()
 		return &Call{expression: expression{t.to(p.last())}, Name: Name{t.Span, "ARRAY"}, Args: []Expr{query}}
+	case t.is("UNNEST") && p.ahead(1).is("("): // a reserved word only in Flink
+		return p.call()
 	case t.is("OPERATOR") && p.ahead(1).is("("):
 		sign := p.qualifiedOperator()
 		if sign != "+" && sign != "-" {
@@ -63,9 +65,10 @@ func (p *parser) groupingLabel() Expr {
 	return &Column{expression{t.Span}, []Name{{t.Span, t.text}}}
 }
 
-// skipSystemSchema skips the qualifier pg_catalog of a function or a typed literal.
+// skipSystemSchema skips the qualifier pg_catalog or information_schema of a function or a typed literal.
 func (p *parser) skipSystemSchema() {
-	if t := p.here(); p.dialect == Flink || !p.ahead(1).is(".") || !p.isName(t) || !strings.EqualFold(t.text, "pg_catalog") {
+	t := p.here()
+	if p.dialect == Flink || !p.ahead(1).is(".") || !p.isName(t) || !strings.EqualFold(t.text, "pg_catalog") && !strings.EqualFold(t.text, "information_schema") {
 		return
 	}
 	if name, next := p.ahead(2), p.ahead(3); next.is("(") || next.kind == text || clocks[name.upper] || name.is("TIMESTAMP") {

@@ -15,7 +15,7 @@ public class UseJdbc {
             DatabaseMetaData meta = c.getMetaData();
             expect("default", meta.getCatalogs(), "TABLE_CAT");
             expect("pg_catalog public", meta.getSchemas(), "TABLE_SCHEM");
-            expect("flink samples v", meta.getTables(null, "public", "%", new String[] {"TABLE", "VIEW"}), "TABLE_NAME");
+            expect("totals v accounts samples flink", meta.getTables(null, "public", "%", new String[] {"TABLE", "VIEW", "MATERIALIZED VIEW"}), "TABLE_NAME");
             expect("v", meta.getTables(null, null, "v", null), "TABLE_NAME");
             expect("k g n b d f r ok s day ts at", meta.getColumns(null, "public", "v", "%"), "COLUMN_NAME");
             expect("numeric date", meta.getColumns(null, null, "v", "d%"), "TYPE_NAME");
@@ -24,6 +24,10 @@ public class UseJdbc {
             expect("", meta.getExportedKeys(null, "public", "v"), "FKCOLUMN_NAME");
             expect("", meta.getIndexInfo(null, "public", "v", false, true), "INDEX_NAME");
             expect("", meta.getBestRowIdentifier(null, "public", "v", 0, true), "COLUMN_NAME");
+            expect("Region id", meta.getPrimaryKeys(null, "public", "accounts"), "COLUMN_NAME");
+            expect("id Region", meta.getBestRowIdentifier(null, "public", "accounts", 0, true), "COLUMN_NAME");
+            expect("name n name", meta.getIndexInfo(null, "public", "totals", false, true), "COLUMN_NAME");
+            expect("A D A", meta.getIndexInfo(null, "public", "totals", false, true), "ASC_OR_DESC");
             expect("", meta.getProcedures(null, "public", "%"), "PROCEDURE_NAME");
             expect("", meta.getFunctions(null, "public", "%"), "FUNCTION_NAME");
             expect("", meta.getUDTs(null, "public", "%", null), "TYPE_NAME");
