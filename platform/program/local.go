@@ -31,7 +31,7 @@ func (p Program) Local() cli.Local {
 		},
 		RunTest: func(ctx context.Context, o cli.TestOptions) error { return refusals(runTest(ctx, o)) },
 		OpenProject: func(ctx context.Context, o cli.ProjectTestOptions) (cli.ProjectTester, error) {
-			p, err := local.OpenApplication(ctx, o.Dir, o.Files, o.Topics, logger(o.Log))
+			p, err := local.OpenApplication(ctx, o.Dir, o.Files, o.Topics, o.Describe, logger(o.Log))
 			return p, refusals(err)
 		},
 		Declared:   local.Declared,

@@ -33,7 +33,7 @@ func (c *controllerRole) outside(ctx context.Context, uid, kind string, options 
 
 // trials connects to what a file names, and no more.
 func (c *controllerRole) trials() *conntest.Service {
-	return conntest.New(conntest.Options{Plan: c.services.pipelines.Deploy.PlanFile, Env: c.exec.environment, Hide: c.hidden.Text})
+	return conntest.New(conntest.Options{Plan: c.services.pipelines.Deploy.PlanFile, Env: c.exec.environment, Describe: c.describeSource, Hide: c.hidden.Text})
 }
 
 func (e *executor) openSource(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error) {

@@ -112,16 +112,17 @@ func (c *controllerRole) createServices() error {
 	c.services.census.Reader = &workflows.Reader{Pipelines: c.services.pipelines.Service, State: c.services.state}
 	c.services.views = c.newViews()
 	c.services.queries = c.answerQueries()
-	c.services.changeSets = changesets.New(changesets.Options{
-		Deploy: c.services.pipelines.Deploy, Backfills: c.services.pipelines.Backfill, Queries: c.services.queries, Views: c.services.views, Savepoint: c.services.savepoints.CreateExpiring,
-	})
-	c.services.definitions = definitions.New(c.services.changeSets)
 	c.services.topics.SetUsers(c.services.pipelines.Users)
 	c.shutdown.add(stepServices, c.services.close)
 	var err error
 	c.services.functions, err = gateway.New(gateway.Options{Tracer: c.tracer,
 		Node: c.raft.Node, Topics: c.services.topics, Pipelines: c.services.pipelines.Service, State: c.services.state, Log: c.log(), Clock: c.options.Clock,
 	})
+	c.services.changeSets = changesets.New(changesets.Options{
+		Deploy: c.services.pipelines.Deploy, Backfills: c.services.pipelines.Backfill, Queries: c.services.queries, Views: c.services.views, Savepoint: c.services.savepoints.CreateExpiring,
+		Compare: c.services.shadows.Preview, Workflows: c.services.functions,
+	})
+	c.services.definitions = definitions.New(c.services.changeSets)
 	return err
 }
 

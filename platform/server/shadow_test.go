@@ -417,3 +417,34 @@ func TestShadowRunsAreRejectedCanceledAndCleanedUp(t *testing.T) {
 		return r.savepoints() == 1
 	})
 }
+
+func TestAShadowRunWithABackfillComparesStoredRows(t *testing.T) {
+	t.Parallel()
+	r := startShadowRig(t, Options{}, "payments", "sums")
+	script := func(filter string) string {
+		query := " SELECT account, SUM(amount) AS total FROM payments WHERE " + filter + " GROUP BY account;"
+		return editingSettings + `CREATE TABLE payments (account INT, amount INT) WITH ('connector' = 'topic', 'topic' = 'payments');
+			CREATE TABLE sums (account INT, total INT, PRIMARY KEY (account) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'sums');
+			INSERT INTO sums` + query + "CREATE MATERIALIZED VIEW totals AS" + query
+	}
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: script("amount > 0")}, nil)
+	r.send("payments", 5, func(i int) string { return fmt.Sprintf(`{"account":%d,"amount":%[1]d}`, i) })
+	total := 15
+	pay := func() { // the accounts that the change affects receive no further input
+		total += 10
+		r.send("payments", 1, func(int) string { return `{"account":5,"amount":10}` })
+		r.until("SELECT SUM(total) FROM totals", []string{fmt.Sprintf("[%d]", total)})
+	}
+	pay()
+	r.expect(r.shadow(&weirv1.StartShadowRunRequest{File: script("amount > 2"), Backfill: true}, pay), different, "1", "2", "1", "2")
+	r.expect(r.shadow(&weirv1.StartShadowRunRequest{File: script("amount >= 1"), Backfill: true}, func() {}), identical)
+
+	// After a change without a backfill, the stored rows differ from those of the unchanged query.
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: script("amount > 1"), AllowDroppedState: true}, nil)
+	r.send("payments", 1, func(int) string { return `{"account":9,"amount":1000}` })
+	r.until("SELECT total FROM totals WHERE account = 9", []string{"[1000]"})
+	run := r.shadow(&weirv1.StartShadowRunRequest{File: script("amount > 1"), Backfill: true}, func() {})
+	if run.GetState() != different || run.GetOutputs()[1].GetDifferingKeys() == 0 {
+		t.Errorf("got %v", run)
+	}
+}

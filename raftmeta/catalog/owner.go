@@ -15,6 +15,9 @@ const (
 	ObjectTable    = "table"
 	ObjectPipeline = "pipeline"
 	ObjectTopic    = "topic"
+	ObjectSecret   = "secret"
+	ObjectModule   = "module"
+	ObjectSchedule = "schedule"
 )
 
 // ObjectOf returns the object with a kind and a name. As in Table.Kind, an empty kind means a table.

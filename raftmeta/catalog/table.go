@@ -22,7 +22,8 @@ type Table struct {
 	Statement string `json:"statement"`
 	Created   int64  `json:"created"`
 	Changed   uint64 `json:"changed"`
-	// Kind is "function", "model" or "catalog" for those objects, each of which has its own names. It is empty otherwise.
+	// Kind is "function", "model", "catalog" or "schedule" for those objects, each of which has its own names. It is empty otherwise.
+	// The statement of a schedule is a JSON object.
 	Kind string `json:"kind,omitempty"`
 	// Format is the catalog's format when the statement was written, or 0 before firstTableFormat.
 	Format int `json:"format,omitempty" format:"48"`

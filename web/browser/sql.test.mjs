@@ -112,6 +112,19 @@ test('the lineage connects topics, pipelines and views, and can be narrowed to o
   await page.getByRole('heading', { name: /ranking/, level: 1 }).waitFor()
 })
 
+test('the lineage draws the dependencies of persistent definitions', async () => {
+  run('sql', '-e', 'CREATE VIEW doubled AS SELECT 2 * cents AS cents FROM totals')
+  await open('lineage')
+  await page.getByLabel('Show').selectOption('Dependencies')
+  await page.getByLabel('Focus').selectOption('view doubled')
+  const graph = region('Lineage graph')
+  await graph.getByRole('link', { name: /pipeline ranking/ }).waitFor({ state: 'detached' })
+  await graph.getByRole('link', { name: 'materialized view totals' }).waitFor()
+  assert.deepEqual((await graph.locator('.name').allInnerTexts()).slice(-3), ['sales', 'totals', 'doubled'])
+  await accessible('dependencies')
+  run('sql', '-e', 'DROP VIEW doubled')
+})
+
 test('the query history survives a reload, runs a query again and stores no password', async () => {
   await open('sql')
   const query = 'SELECT city FROM totals ORDER BY city'

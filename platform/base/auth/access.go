@@ -86,11 +86,13 @@ var methods = map[string]map[string]Access{
 		"AcknowledgeIncomplete": {deploys, InNamespace},
 	},
 	"weir.v1.ChangeSetService": {
-		"PlanChangeSet":   {deploys, InNamespace},
-		"ApplyChangeSet":  {deploys, InNamespace},
-		"ListChangeSets":  {readers, InNamespace},
-		"GetChangeSet":    {readers, InNamespace},
-		"CancelChangeSet": {deploys, InNamespace},
+		"PlanChangeSet":    {deploys, InNamespace},
+		"PreviewChangeSet": {deploys, InNamespace},
+		"ApplyChangeSet":   {deploys, InNamespace},
+		"ListChangeSets":   {readers, InNamespace},
+		"GetChangeSet":     {readers, InNamespace},
+		"ListDependencies": {readers, InNamespace},
+		"CancelChangeSet":  {deploys, InNamespace},
 	},
 	"weir.v1.ObserveService": {
 		"ListStandings": {readers, InNamespace},
@@ -131,7 +133,8 @@ var methods = map[string]map[string]Access{
 		"SubscribeView": {readers, InNamespace},
 	},
 	"weir.v1.ConnectorService": {
-		"TryConnectors": {deploys, InNamespace},
+		"TryConnectors":  {deploys, InNamespace},
+		"DescribeSource": {deploys, InNamespace},
 	},
 	"weir.v1.VerifyService": {
 		"VerifyPipeline": {deploys, InNamespace},

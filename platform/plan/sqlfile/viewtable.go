@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/lazyregexp"
+	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -22,6 +23,14 @@ func hasNullableKey(d *syntax.CreateTable) bool {
 func ViewOf(d *syntax.CreateTable) string {
 	if with := optionsOf(d); with["connector"] == viewsource.Name {
 		return with["view"]
+	}
+	return ""
+}
+
+// TopicOf returns the topic that a table reads or writes, or an empty string.
+func TopicOf(d *syntax.CreateTable) string {
+	if with := optionsOf(d); with["connector"] == connectors.Topic {
+		return with["topic"]
 	}
 	return ""
 }

@@ -16,6 +16,10 @@ func (h *changeSetHandler) PlanChangeSet(ctx context.Context, r *connect.Request
 	return unary(ctx, r, h.service.Plan)
 }
 
+func (h *changeSetHandler) PreviewChangeSet(ctx context.Context, r *connect.Request[weirv1.PreviewChangeSetRequest]) (*connect.Response[weirv1.PreviewChangeSetResponse], error) {
+	return unary(ctx, r, h.service.Preview)
+}
+
 func (h *changeSetHandler) ApplyChangeSet(ctx context.Context, r *connect.Request[weirv1.ApplyChangeSetRequest]) (*connect.Response[weirv1.ApplyChangeSetResponse], error) {
 	return unary(ctx, r, h.service.Apply)
 }
@@ -30,4 +34,8 @@ func (h *changeSetHandler) GetChangeSet(ctx context.Context, r *connect.Request[
 
 func (h *changeSetHandler) CancelChangeSet(ctx context.Context, r *connect.Request[weirv1.CancelChangeSetRequest]) (*connect.Response[weirv1.CancelChangeSetResponse], error) {
 	return unary(ctx, r, h.service.Cancel)
+}
+
+func (h *changeSetHandler) ListDependencies(ctx context.Context, r *connect.Request[weirv1.ListDependenciesRequest]) (*connect.Response[weirv1.ListDependenciesResponse], error) {
+	return unary(ctx, r, h.service.ListDependencies)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/modules"
@@ -28,9 +29,10 @@ const maxModules = 10000
 
 // moduleHandler answers ModuleService.
 type moduleHandler struct {
-	node      *raftmeta.Node
-	store     *modules.Store
-	functions *gateway.Gateway // can be nil
+	node       *raftmeta.Node
+	store      *modules.Store
+	functions  *gateway.Gateway    // can be nil
+	changeSets *changesets.Service // can be nil
 }
 
 func (h *moduleHandler) PushModule(ctx context.Context, r *connect.Request[weirv1.PushModuleRequest]) (*connect.Response[weirv1.PushModuleResponse], error) {
@@ -178,6 +180,11 @@ func (h *moduleHandler) delete(ctx context.Context, r *weirv1.DeleteModuleReques
 	}
 	if err := h.checkWorkflows(ctx, m, c.Digest); err != nil {
 		return nil, err
+	}
+	if h.changeSets != nil {
+		if err := h.changeSets.CheckModuleUnused(m, c.Digest); err != nil {
+			return nil, err
+		}
 	}
 	if _, err := h.node.Propose(ctx, c); err != nil {
 		if errors.Is(err, catalog.ErrInUse) {

@@ -12,6 +12,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -19,8 +20,9 @@ import (
 
 // secretHandler answers SecretService.
 type secretHandler struct {
-	node *raftmeta.Node
-	ring *secrets.Ring
+	node       *raftmeta.Node
+	ring       *secrets.Ring
+	changeSets *changesets.Service // can be nil
 }
 
 func (h *secretHandler) SetSecret(ctx context.Context, r *connect.Request[weirv1.SetSecretRequest]) (*connect.Response[weirv1.SetSecretResponse], error) {
@@ -94,6 +96,11 @@ func (h *secretHandler) list(_ context.Context, r *weirv1.ListSecretsRequest) (*
 }
 
 func (h *secretHandler) remove(ctx context.Context, r *weirv1.DeleteSecretRequest) (*weirv1.DeleteSecretResponse, error) {
+	if h.changeSets != nil && !r.GetCascade() {
+		if err := h.changeSets.CheckSecretUnused(ctx, topics.Namespace(r.GetNamespace()), r.GetName()); err != nil {
+			return nil, err
+		}
+	}
 	_, err := h.node.Propose(ctx, &catalog.DeleteSecret{At: time.Now().UnixMicro(), Namespace: topics.Namespace(r.GetNamespace()), Name: r.GetName()})
 	return &weirv1.DeleteSecretResponse{}, err
 }

@@ -6,11 +6,15 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/topics"
 )
 
 // topicHandler answers TopicService.
-type topicHandler struct{ topics *topics.Service }
+type topicHandler struct {
+	topics     *topics.Service
+	changeSets *changesets.Service // can be nil
+}
 
 func (h *topicHandler) CreateTopic(ctx context.Context, r *connect.Request[weirv1.CreateTopicRequest]) (*connect.Response[weirv1.CreateTopicResponse], error) {
 	return unary(ctx, r, h.topics.Create)
@@ -29,7 +33,10 @@ func (h *topicHandler) UpdateTopic(ctx context.Context, r *connect.Request[weirv
 }
 
 func (h *topicHandler) DeleteTopic(ctx context.Context, r *connect.Request[weirv1.DeleteTopicRequest]) (*connect.Response[weirv1.DeleteTopicResponse], error) {
-	return unary(ctx, r, h.topics.Delete)
+	if h.changeSets == nil {
+		return unary(ctx, r, h.topics.Delete)
+	}
+	return unary(ctx, r, h.changeSets.DeleteTopic)
 }
 
 func (h *topicHandler) Publish(ctx context.Context, r *connect.Request[weirv1.PublishRequest]) (*connect.Response[weirv1.PublishResponse], error) {

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"strings"
 )
 
 // The states of a workflow. A run stores all except WorkflowPaused, which belongs to its handler.
@@ -62,7 +63,15 @@ type RunCommand struct {
 	Cron     string `json:"cron,omitempty"`
 	TimeZone string `json:"time_zone,omitempty"`
 	Reuse    bool   `json:"reuse,omitempty"` // replaces a run that has ended
+	// Schedule sets the schedule of a project, or removes it if Cron is empty. The key starts with ScheduleKeyPrefix.
+	Schedule bool `json:"schedule,omitempty"`
 }
+
+// ScheduleKeyPrefix starts the key of a run that belongs to the schedule of a project. No other key has it.
+const ScheduleKeyPrefix = "schedule:"
+
+// OfProject reports whether the run belongs to the schedule of a project.
+func (r *Run) OfProject() bool { return strings.HasPrefix(r.Key, ScheduleKeyPrefix) }
 
 // EncodeWithValue returns a line of JSON, followed by a value.
 func EncodeWithValue[T Run | RunCommand](head *T, value []byte) []byte {

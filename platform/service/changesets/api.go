@@ -29,6 +29,15 @@ func (s *Service) Plan(ctx context.Context, r *weirv1.PlanChangeSetRequest) (*we
 		return &weirv1.PlanChangeSetResponse{Objects: invalid}, err
 	}
 	request.localModules = r.GetLocalModules()
+	p, err := s.review(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return &weirv1.PlanChangeSetResponse{Objects: p.objects(), Digest: p.digest()}, nil
+}
+
+// review plans a request for the user to read.
+func (s *Service) review(ctx context.Context, request *Request) (*plan, error) {
 	p, err := s.plan(ctx, request)
 	if err != nil {
 		return nil, err
@@ -42,7 +51,7 @@ func (s *Service) Plan(ctx context.Context, r *weirv1.PlanChangeSetRequest) (*we
 			n.Details = append(n.Details, "the project takes it over")
 		}
 	}
-	return &weirv1.PlanChangeSetResponse{Objects: p.objects(), Digest: p.digest()}, nil
+	return p, nil
 }
 
 // Apply starts a deployment if its plan has not changed since the client reviewed it.
@@ -112,6 +121,12 @@ func (s *Service) requestOf(ctx context.Context, namespace string, d *weirv1.Dep
 		}
 	}
 	r.Definitions, r.pipelines = parsed.Definitions, parsed.Pipelines
+	for _, schedule := range r.project.GetSchedules() {
+		if !pipelinespec.ValidName(schedule.GetName()) {
+			return nil, nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "invalid schedule name %.200q", schedule.GetName()), "use letters, digits, _ and -, starting with a letter")
+		}
+		r.Definitions = append(r.Definitions, scheduleDefinition(schedule))
+	}
 	return r, invalid, nil
 }
 
@@ -121,8 +136,8 @@ func (s *Service) projectOf(ctx context.Context, namespace string, d *weirv1.Dep
 	if !pipelinespec.ValidName(name) {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "invalid project name %.200q", name), "use letters, digits, _ and -, starting with a letter")
 	}
-	if n := len(d.GetProject().GetFiles()) + len(d.GetProject().GetTopics()); n > MaxFiles {
-		return nil, problem.Refuse(catalog.ErrTooLarge, "project %s has %d files and topics, but the limit is %d", name, n, MaxFiles)
+	if n := len(d.GetProject().GetFiles()) + len(d.GetProject().GetTopics()) + len(d.GetProject().GetSchedules()); n > MaxFiles {
+		return nil, problem.Refuse(catalog.ErrTooLarge, "project %s has %d files, topics and schedules, but the limit is %d", name, n, MaxFiles)
 	}
 	for set := range state.ActiveChangeSets(namespace) {
 		if set.Project == name {

@@ -57,10 +57,8 @@ func (s *Service) apply(ctx context.Context, r *Request, admit func(*plan) error
 		return nil, err
 	}
 	defer release()
-	for script := range r.scripts() {
-		if err := s.Deploy.PushInlineFunctions(ctx, r.Namespace, script); err != nil {
-			return nil, err
-		}
+	if err := s.pushInlineFunctions(ctx, r); err != nil {
+		return nil, err
 	}
 	for retry := removalWait.Start(); s.namesInUse(r) && retry.Wait(ctx); {
 		continue
@@ -71,6 +69,15 @@ func (s *Service) apply(ctx context.Context, r *Request, admit func(*plan) error
 			return a, err
 		}
 	}
+}
+
+func (s *Service) pushInlineFunctions(ctx context.Context, r *Request) error {
+	for script := range r.scripts() {
+		if err := s.Deploy.PushInlineFunctions(ctx, r.Namespace, script); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *Service) namesInUse(r *Request) bool {
@@ -238,7 +245,7 @@ func (a *applying) preparePipelines(ctx context.Context, begin *catalog.BeginCha
 // storeContents stores the project with the modules that it runs, for a rollback, and a summary of the plan.
 func (a *applying) storeContents(ctx context.Context) (catalog.Digest, error) {
 	p := a.plan
-	contents := &weirv1.StoredChangeSet{Project: proto.CloneOf(p.project), Objects: a.created}
+	contents := &weirv1.StoredChangeSet{Project: proto.CloneOf(p.project), Objects: a.created, Unscheduled: p.unscheduled}
 	for n := range p.changes() {
 		contents.Objects = append(contents.Objects, &weirv1.ObjectChange{Kind: n.GetKind(), Name: n.GetName(), Outcome: n.GetOutcome(), File: n.GetFile(), Losses: n.GetLosses(), Dependent: n.Dependent})
 	}

@@ -27,6 +27,9 @@ type build struct {
 	members  map[string]*member // by UID
 	paused   bool               // an original pauses for the cutover
 	waitsFor string
+
+	scheduled bool       // the schedules have been sent
+	pending   []schedule // those that no checkpoint contains yet
 }
 
 // member is a pipeline that a change set builds.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -14,14 +15,14 @@ import (
 const maxCachedScripts = 1 << 14
 
 // copiesOf returns the persistent definitions that the script of a pipeline contains. The caller must not modify the result.
-func (s *Service) copiesOf(ctx context.Context, p *catalog.Pipeline) ([]catalog.Object, error) {
+func (s *Service) copiesOf(ctx context.Context, in *pipelines.Service, p *catalog.Pipeline) ([]catalog.Object, error) {
 	s.mu.Lock()
 	copies, ok := s.copies[p.Current.Spec]
 	s.mu.Unlock()
 	if ok {
 		return copies, nil
 	}
-	script, err := s.scriptOf(ctx, p)
+	script, err := scriptOf(ctx, in, p)
 	if err != nil {
 		return nil, err
 	}
@@ -35,8 +36,8 @@ func (s *Service) copiesOf(ctx context.Context, p *catalog.Pipeline) ([]catalog.
 	return copies, nil
 }
 
-func (s *Service) scriptOf(ctx context.Context, p *catalog.Pipeline) (*frontend.Script, error) {
-	text, err := s.Deploy.StoredText(ctx, p.Current.Graph, p.Current.Spec)
+func scriptOf(ctx context.Context, in *pipelines.Service, p *catalog.Pipeline) (*frontend.Script, error) {
+	text, err := in.StoredText(ctx, p.Current.Graph, p.Current.Spec)
 	if err != nil {
 		return nil, fmt.Errorf("read the script of pipeline %s: %w", p.Name, err)
 	}
@@ -46,20 +47,32 @@ func (s *Service) scriptOf(ctx context.Context, p *catalog.Pipeline) (*frontend.
 // edges describes a pipeline in the dependency graph.
 type edges struct {
 	uses, views []catalog.Object
+	resources   []catalog.Object // the topics, secrets and modules that it uses
+	workflows   []string         // their types
 }
 
 // edgesOf returns the objects that a pipeline uses, and its materialized views. A finished pipeline without views uses nothing,
 // like a completed INSERT.
-func (s *Service) edgesOf(ctx context.Context, p *catalog.Pipeline) (edges, error) {
-	u, err := s.Deploy.UsesOf(ctx, p)
+func (s *Service) edgesOf(ctx context.Context, in *pipelines.Service, p *catalog.Pipeline) (e edges, _ error) {
+	u, err := in.UsesOf(ctx, p)
 	if err != nil {
-		return edges{}, fmt.Errorf("read the dependencies of pipeline %s: %w", p.Name, err)
+		return e, fmt.Errorf("read the dependencies of pipeline %s: %w", p.Name, err)
 	}
 	if p.Job.State == catalog.JobFinished && len(u.Views()) == 0 {
-		return edges{}, nil
+		return e, nil
 	}
-	copies, err := s.copiesOf(ctx, p)
-	return edges{slices.Concat(copies, pipelines.ReadObjects(u.ViewReads)), pipelines.ViewObjects(u.Views())}, err
+	for _, topic := range slices.Concat(u.Reads, u.Writes) {
+		e.resources = append(e.resources, catalog.ObjectOf(catalog.ObjectTopic, strings.TrimPrefix(topic, p.Namespace+"/")))
+	}
+	for _, secret := range u.Secrets {
+		e.resources = append(e.resources, catalog.ObjectOf(catalog.ObjectSecret, secret))
+	}
+	for module := range pipelines.ModuleVersions(in.Catalog(), p.Namespace, p.Current.Modules) {
+		e.resources = append(e.resources, catalog.ObjectOf(catalog.ObjectModule, module))
+	}
+	copies, err := s.copiesOf(ctx, in, p)
+	e.uses, e.views, e.workflows = slices.Concat(copies, pipelines.ReadObjects(u.ViewReads)), pipelines.ViewObjects(u.Views()), u.Workflows
+	return e, err
 }
 
 // Dependents returns the plain views that use some objects, directly or through each other, and the pipelines that use any of those.
@@ -89,7 +102,7 @@ func (s *Service) Dependents(ctx context.Context, namespace string, objects []ca
 		if p.Succeeded {
 			continue
 		}
-		e, err := s.edgesOf(ctx, p)
+		e, err := s.edgesOf(ctx, s.Deploy.Service, p)
 		if err != nil {
 			return nil, nil, err
 		}

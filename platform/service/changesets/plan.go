@@ -41,6 +41,7 @@ type plan struct {
 	draft  *deploy.Draft
 
 	graph
+	order    [][]*node               // see graph.levels
 	planned  []*node                 // in the order of planning
 	changed  map[catalog.Object]bool // the definitions and materialized views whose meaning may change
 	blocked  map[catalog.Object]bool // the objects that were refused
@@ -49,8 +50,9 @@ type plan struct {
 	forced   map[string]bool         // the pipelines that are rebuilt, although an update would suffice
 	feeders  map[string]bool         // see deploy.Intent.Feeds
 
-	newTopics []*weirv1.CreateTopicRequest
-	topics    []catalog.TopicChange
+	newTopics   []*weirv1.CreateTopicRequest
+	topics      []catalog.TopicChange
+	unscheduled []string // see weirv1.StoredChangeSet
 }
 
 // plan plans a request against the current catalog. An object that cannot be changed is a refusal in the result, not an error.
@@ -113,7 +115,8 @@ func (p *plan) run(ctx context.Context) error {
 	if err := p.enterDefinitions(ctx); err != nil {
 		return err
 	}
-	for _, level := range p.levels() {
+	p.order = p.levels()
+	for _, level := range p.order {
 		if err := p.planDefinitions(ctx, level); err != nil {
 			return err
 		}
@@ -124,6 +127,9 @@ func (p *plan) run(ctx context.Context) error {
 				}
 			}
 		}
+	}
+	if err := p.planSchedules(ctx); err != nil {
+		return err
 	}
 	if err := p.checkReaders(ctx); err != nil {
 		return err
@@ -219,7 +225,7 @@ func (p *plan) fail(n *node, err error) error {
 // objects returns the planned objects, without the dependents that are not affected.
 func (p *plan) objects() (out []*weirv1.ObjectChange) {
 	for _, n := range p.planned {
-		if !n.Dependent || n.GetOutcome() != unchanged || len(n.GetWarnings()) > 0 {
+		if !n.Dependent || n.GetOutcome() != unchanged || len(n.GetWarnings()) > 0 || n.GetPreview() != nil {
 			out = append(out, n.ObjectChange)
 		}
 	}

@@ -69,7 +69,7 @@ func (p *plan) planDefinitions(ctx context.Context, level []*node) error {
 	size := 0
 	for _, n := range level {
 		switch removed := p.removedUse(n.uses); {
-		case !n.isDefinition() || !p.isAffected(n) && !n.isRewritten():
+		case !n.isDefinition() || n.isSchedule() || !p.isAffected(n) && !n.isRewritten():
 		case !n.Dependent && p.producerOf(n.id) != nil:
 			p.refuse(n, "choose another name", "pipeline %s already has a materialized view named %s", p.producerOf(n.id).GetName(), n.GetName())
 		case n.Dependent && n.definition.View && removed != "":

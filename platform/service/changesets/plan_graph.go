@@ -95,7 +95,9 @@ func (p *plan) buildGraph(ctx context.Context) error {
 
 func (p *plan) addDefinition(d project.Definition) *node {
 	n := p.node(d.Object)
-	n.definition, n.File, n.uses = d, d.File, frontend.ParseSQL(nil, d.Statement).Uses()
+	if n.definition, n.File = d, d.File; !n.isSchedule() {
+		n.uses = frontend.ParseSQL(nil, d.Statement).Uses()
+	}
 	if n.stored, _ = p.before.DefinitionOf(p.Namespace, d.Object); d.View {
 		n.Kind = frontend.KindView
 	}
@@ -122,7 +124,7 @@ func (p *plan) addExisting(ctx context.Context) error {
 		if pipeline.Hidden() {
 			continue
 		}
-		e, err := p.edgesOf(ctx, pipeline)
+		e, err := p.edgesOf(ctx, p.Deploy.Service, pipeline)
 		if err != nil {
 			return err
 		}

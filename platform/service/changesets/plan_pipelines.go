@@ -121,7 +121,7 @@ func (p *plan) planPipeline(ctx context.Context, n *node) error {
 
 // followingScript returns the script with which a dependent follows the definitions of the draft.
 func (p *plan) followingScript(ctx context.Context, dependent *catalog.Pipeline) (script *frontend.Script, err error) {
-	stored, err := p.scriptOf(ctx, dependent)
+	stored, err := scriptOf(ctx, p.Deploy.Service, dependent)
 	if err != nil {
 		return nil, err
 	}
@@ -136,14 +136,8 @@ func (p *plan) followingScript(ctx context.Context, dependent *catalog.Pipeline)
 	return script, err
 }
 
-// moduleVersions returns modules in the form of weirv1.Project.
 func (p *plan) moduleVersions(modules []catalog.Digest) map[string]string {
-	versions := map[string]string{}
-	for _, reference := range pipelines.ModuleReferences(p.before, p.Namespace, modules) {
-		name, version, _ := strings.Cut(reference, "@")
-		versions[name] = version
-	}
-	return versions
+	return pipelines.ModuleVersions(p.before, p.Namespace, modules)
 }
 
 // checkReaders refuses the pipelines that would not fit the materialized views that they read, or would read their own.

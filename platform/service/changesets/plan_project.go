@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -43,7 +44,7 @@ func (p *plan) claims() (objects []catalog.Object) {
 func (p *plan) planSecrets() {
 	for _, name := range p.project.GetSecrets() {
 		if _, ok := p.before.Secret(p.Namespace, name); !ok {
-			p.refuse(newNode(catalog.ObjectOf("secret", name)), "store it with: weir secret set "+name, "the project requires it, but it does not exist")
+			p.refuse(newNode(catalog.ObjectOf(catalog.ObjectSecret, name)), "store it with: weir secret set "+name, "the project requires it, but it does not exist")
 		}
 	}
 }
@@ -101,23 +102,22 @@ func (p *plan) planRetention(n *node, old *catalog.Topic, next catalog.Retention
 	p.settle(n, updated)
 }
 
-// planTopicDrops drops the topics that have left the manifest, unless a remaining pipeline uses them.
+// planTopicDrops drops the topics that have left the manifest, unless a remaining object uses them.
 func (p *plan) planTopicDrops(ctx context.Context) error {
+	remaining := sync.OnceValues(func() ([]*weirv1.DependencyNode, error) {
+		return p.dependencies(ctx, p.draft.Service.Service, p.Namespace)
+	})
 	for t := range p.before.Topics(p.Namespace) {
 		n := newNode(catalog.ObjectOf(catalog.ObjectTopic, t.Name))
 		if !p.owns(n.id) || slices.ContainsFunc(p.project.GetTopics(), func(declared *weirv1.ProjectTopic) bool { return declared.GetName() == t.Name }) {
 			continue
 		}
-		users, err := p.draft.Users(ctx, p.Namespace, t.Name)
+		nodes, err := remaining()
 		if err != nil {
 			return err
 		}
-		remaining := slices.DeleteFunc(slices.Concat(users.Readers, users.Writers), func(name string) bool {
-			user, _ := p.draft.Catalog().PipelineNamed(p.Namespace, name)
-			return user.Succeeded
-		})
-		if len(remaining) > 0 {
-			p.refuse(n, "keep it in the manifest, or remove that pipeline", "it has left the manifest, but pipeline %s uses it", remaining[0])
+		if users := usersOf(nodes, n.id); len(users) > 0 {
+			p.refuse(n, "keep it in the manifest, or remove its users", "it has left the manifest, but is used by %s", listUsers(users))
 			continue
 		}
 		n.Losses, n.versions = []string{"all of its records are deleted"}, fmt.Sprint(t.Incarnation)

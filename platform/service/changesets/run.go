@@ -25,7 +25,8 @@ const (
 	pausedInterval   = 10 * time.Millisecond // while a pipeline pauses for a cutover
 )
 
-// settleLimit is how long a change set that has switched waits for its pipelines, before it completes regardless.
+// settleLimit is how long a change set that has switched waits for its pipelines, before it completes regardless. It waits as
+// long again for its schedules.
 const settleLimit = 2 * time.Minute
 
 // Run drives the active change sets while this node leads, until ctx is canceled. Every step is one catalog entry, so a new leader
@@ -61,7 +62,7 @@ func (s *Service) round(ctx context.Context, known map[key]*build) (builds map[k
 		steps.Go(func() {
 			step := b.step
 			if set.State == catalog.ChangeSetSwitched {
-				step = s.complete
+				step = b.complete
 			}
 			err := panics.Catch(func() (err error) {
 				b.waitsFor, err = step(ctx, set)
@@ -85,12 +86,22 @@ func (s *Service) round(ctx context.Context, known map[key]*build) (builds map[k
 	return builds, interval
 }
 
-// complete ends a change set that has switched, after it has changed its topics.
-func (s *Service) complete(ctx context.Context, set *catalog.ChangeSet) (waitsFor string, err error) {
+// complete ends a change set that has switched, after it has changed its schedules and topics.
+func (b *build) complete(ctx context.Context, set *catalog.ChangeSet) (waitsFor string, err error) {
+	s := b.Service
 	if waitsFor = s.unsettled(ctx, set.Namespace, set.Changes); waitsFor != "" && s.Deploy.Now()-set.Since < settleLimit.Microseconds() {
 		return waitsFor, nil
 	}
 	var failures []string
+	if waitsFor, err = b.setSchedules(ctx, set); waitsFor != "" || err != nil {
+		if s.Deploy.Now()-set.Since < 2*settleLimit.Microseconds() {
+			return waitsFor, err
+		}
+		if err != nil {
+			waitsFor = problem.Message(err)
+		}
+		failures = append(failures, waitsFor)
+	}
 	for _, c := range set.Topics {
 		if err := s.changeTopic(ctx, set.Namespace, c); ctx.Err() != nil || !s.Deploy.Options.Node.Leads() {
 			return "", err

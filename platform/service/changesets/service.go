@@ -26,8 +26,11 @@ type Options struct {
 	Backfills *backfill.Service
 	Queries   *query.Service
 	Views     *views.Service
+	Workflows Workflows
 	// Savepoint creates a savepoint of a pipeline that expires like a scheduled one.
 	Savepoint func(ctx context.Context, uid string) error
+	// Compare reports the stored rows that would change in each pipeline.
+	Compare func(ctx context.Context, namespace string, steps []deploy.PreviewStep) ([]*weirv1.ShadowRun, error)
 }
 
 // Service plans and applies change sets. It is safe for concurrent use.

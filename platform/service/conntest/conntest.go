@@ -35,6 +35,8 @@ type Options struct {
 	Plan func(ctx context.Context, namespace, text string) (of string, g *jobgraph.Graph, err error)
 	// Env returns the environment that this server provides to connectors.
 	Env func() connectors.Environment
+	// Describe looks up the columns of a source. Its errors contain no secrets.
+	Describe func(ctx context.Context, namespace, kind string, options json.RawMessage) (connector.Description, error)
 	// Hide removes secrets from a string.
 	Hide func(string) string
 }

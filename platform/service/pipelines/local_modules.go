@@ -52,3 +52,13 @@ func LocalModule(ctx context.Context, match func(planner.Module) bool) (planner.
 func ParseDigest(text string) (catalog.Digest, error) {
 	return jobgraph.ParseDigest(strings.TrimPrefix(text, "sha256:"))
 }
+
+// ModuleVersions returns the versions of modules by name, as in weirv1.ApplyPipelineRequest.
+func ModuleVersions(state *catalog.State, namespace string, modules []catalog.Digest) map[string]string {
+	versions := map[string]string{}
+	for _, reference := range ModuleReferences(state, namespace, modules) {
+		name, version, _ := strings.Cut(reference, "@")
+		versions[name] = version
+	}
+	return versions
+}

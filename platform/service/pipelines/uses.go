@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/platform/base/auth/secrets"
 	connectors "github.com/weirstream/weir/platform/connectors/all"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/migrate"
@@ -34,6 +36,10 @@ type Uses struct {
 	Routes []Route
 	// Appends is the result of AppendedTo. Only UsesOf sets it.
 	Appends []string
+	// Secrets are the names of those that its operators refer to.
+	Secrets []string
+	// Workflows are the function types that can be started by ID. Only UsesOf sets them.
+	Workflows []string
 	// NotBackfilled is set if an operator was changed without a backfill.
 	NotBackfilled bool
 	// Former and Faults are the results of migrate.IsFormer and migrate.Faults. Only UsesOf sets them.
@@ -97,6 +103,11 @@ func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error)
 	if u.ViewReads, err = ViewReadsOf(g); err != nil {
 		return u, err
 	}
+	for _, c := range physical.Nodes[udf.Config](g) {
+		if c.Workflow && len(c.Workflows) > 0 {
+			u.Workflows = append(u.Workflows, c.Address)
+		}
+	}
 	u.Routes, u.Appends = routesOf(g, u.ViewReads), AppendedTo(g)
 	if u.views, err = ViewsOf(g); err != nil {
 		return u, err
@@ -117,6 +128,7 @@ func GraphUses(g *jobgraph.Graph) Uses {
 			o := &g.Stages[i].Operators[j]
 			kind, at := Connection(o)
 			u.NotBackfilled = u.NotBackfilled || o.Incomplete
+			u.Secrets = append(u.Secrets, secrets.Names(string(o.Config))...)
 			if o.Kind == source.Kind {
 				u.Sources = append(u.Sources, Source{o.ID, OwnTopic(o)})
 			}

@@ -28,6 +28,8 @@ type comparison struct {
 	execution *workerjob.Execution
 	request   *weirv1.StartShadowRunRequest
 	report    *weirv1.ShadowRun
+	// storedOnly is set in a preview, which has no input after the fork.
+	storedOnly bool
 
 	newCalls, unrecordedCalls uint64
 	outputsCompared
@@ -85,7 +87,7 @@ func (c *comparison) addCalls(production, shadow map[answerlog.Call]string) {
 
 // addOutputs compares all outputs, and replaces the result of an earlier call. Control is a second replay of production,
 // or nil.
-func (c *comparison) addOutputs(production, shadow, control map[string]*output) error {
+func (c *comparison) addOutputs(production, shadow, control outputs) error {
 	c.outputsCompared, c.report.Outputs = outputsCompared{}, nil
 	names := slices.Concat(slices.Collect(maps.Keys(production)), slices.Collect(maps.Keys(shadow)))
 	slices.Sort(names)
@@ -98,6 +100,9 @@ func (c *comparison) addOutputs(production, shadow, control map[string]*output) 
 		case after == nil:
 			after = &output{columns: before.columns, key: before.key}
 			c.noteReshaped(name != deadLetters, "%s exists only in production", name)
+		}
+		if c.storedOnly && !before.whole && !after.whole {
+			continue
 		}
 		columns := c.commonColumns(name, before, after)
 		var varying []string
@@ -206,7 +211,9 @@ func (c *comparison) conclude() {
 		report.State, report.Summary = inconclusive, fmt.Sprintf("no key differs, but %d external calls have no recorded answer", c.unrecordedCalls)
 	case c.skipped:
 		report.State, report.Summary = inconclusive, "no key differs, but some output could not be compared"
-	case report.GetInputRecords() == 0:
+	case c.storedOnly && c.keys == 0:
+		report.State, report.Summary = weirv1.ShadowRun_STATE_IDENTICAL, "neither version has stored rows"
+	case report.GetInputRecords() == 0 && c.keys == 0:
 		report.State, report.Summary = inconclusive, "production read no input during the run; use a longer duration, or check the pipeline's status"
 	case c.keys == 0:
 		report.State, report.Summary = inconclusive, fmt.Sprintf("neither version emitted a row for the %d records that production read; use a longer duration", report.GetInputRecords())

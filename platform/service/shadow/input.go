@@ -1,9 +1,11 @@
 package shadow
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -42,8 +44,14 @@ func (p *replay) read(job runtime.Job, from map[string][]snapshot.Item, until *c
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	for _, o := range p.plan.Graph.Operators() {
-		if o.Kind != source.Kind || p.ended[o.ID] || isRecorded(o) && !p.muted {
+	for _, o := range p.graph.Operators() {
+		if o.Kind != source.Kind || p.ended[o.ID] || isRecorded(o) && !p.inHistory || p.views != nil && viewOf(o) != "" {
+			continue
+		}
+		if slices.Contains(p.run.Empty, pipelines.OwnTopic(o)) {
+			if err := p.direct.Watermark(o.ID, idle); err != nil {
+				return nil, err
+			}
 			continue
 		}
 		if kind := lineage.ConnectorOf(o).Kind; !isReplayed(o) && !isRecorded(o) && kind != connectors.Values {
@@ -106,13 +114,18 @@ func (p *replay) sourceContext(job runtime.Job, o *jobgraph.Operator, until *cut
 	if err = errors.Join(err, invalid); err != nil {
 		return nil, err
 	}
-	config.Until = &source.Until{Source: sourcebound.Counterpart(until.graph, o), Complete: p.muted}
+	planned := cmp.Or(config.Until, &source.Until{}) // see backfill.WithWatermarksOf
+	config.Until = &source.Until{
+		Source: sourcebound.Counterpart(until.graph, o), Complete: p.inHistory && !p.run.Plan.Partial, OtherTime: planned.OtherTime, Idle: planned.Idle && p.inHistory,
+	}
 	if isRecorded(o) { // its history is the table that production has stored
 		config.Until.Source = recordedCounterpart(until.graph, o)
-		config.Stored, config.SharedLog = backfill.StoredTables(until.graph)[config.Until.Source], ""
+		if config.Stored, config.SharedLog = backfill.StoredTables(until.graph)[config.Until.Source], ""; config.Stored == nil {
+			return nil, fmt.Errorf("the production pipeline does not store these columns of %s", pipelines.Endpoint(o))
+		}
 		config.Stored.Checkpoint = until.checkpoint()
 	}
-	if config.Until.Source == "" {
+	if config.Until.Source == "" && p.run.end != nil { // in a preview, a new source reads its backlog
 		return nil, fmt.Errorf("the production pipeline no longer reads %s", pipelines.Endpoint(o))
 	}
 	if err := sourcebound.Move(config, until.progress); err != nil {

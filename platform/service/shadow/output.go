@@ -7,7 +7,6 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/spill"
@@ -16,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/spool"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -37,12 +37,40 @@ type output struct {
 	upsert  bool     // a row replaces the one with the same key
 	// destination identifies the connector and options of a sink.
 	destination string
+	view        string // the name of a view
+	schema      *schema.Schema
+
+	// whole is set if the output contains all rows of its result, including those from before the fork. stored is set if the
+	// earlier rows come from a savepoint instead of a replay.
+	whole, stored bool
+	// format is set if another pipeline of a preview reads the view. Each row then ends with its packed form, in base64.
+	format *packed.Format
 
 	// changes receives the rows during the replay, and fold moves their net effect to rows.
 	changes *spool.Spool
 	// rows counts the insertions minus the retractions of each row, in a file. With upserts, it contains the last row of
 	// each key, or only the key with a count of -1 if the key was deleted. It is nil in an output that was never opened.
 	rows *spill.Buffer
+}
+
+// outputs contains the outputs of a version by name.
+type outputs map[string]*output
+
+func (all outputs) fold() error {
+	for _, o := range all {
+		if err := o.fold(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// close deletes the rows.
+func (all outputs) close() {
+	for _, o := range all {
+		o.changes.Close()
+		o.rows.Close()
+	}
 }
 
 var countedRowSchema = schema.MustParse("row:binary,count:int64")
@@ -59,28 +87,31 @@ func outputName(o *jobgraph.Operator) string {
 }
 
 // outputsOf returns the empty outputs of a graph, by name.
-func outputsOf(g *jobgraph.Graph) map[string]*output {
-	outputs, traced := map[string]*output{}, lineage.New(g, lineage.OfState)
+func outputsOf(g *jobgraph.Graph) outputs {
+	all, traced := outputs{}, lineage.New(g, lineage.OfState)
 	for _, o := range g.Operators() {
 		name := outputName(o)
 		if name == "" {
 			continue
 		}
 		out := &output{}
-		if outputs[name] = out; name == deadLetters {
+		if all[name] = out; name == deadLetters {
 			out.columns, out.key = []string{"key", "reason", "value"}, []string{"key"}
 			continue
 		}
 		rows := schema.MustParse(o.Inputs[0]) // the graph is valid
 		out.columns, out.destination = rows.Names(), lineage.Fingerprint(lineage.ConnectorOf(o))
 		out.key, out.upsert = declaredKey(o, rows)
+		if c := physical.As[view.Config](o); c != nil {
+			out.view, out.schema = c.Name, rows
+		}
 		for _, upstream := range traced.Upstream(o.ID)[1:] {
 			if len(out.key) == 0 && len(upstream.Key) > 0 && containsAll(out.columns, upstream.Key[0]) {
 				out.key = upstream.Key[0]
 			}
 		}
 	}
-	return outputs
+	return all
 }
 
 func declaredKey(o *jobgraph.Operator, rows *schema.Schema) (key []string, upsert bool) {
@@ -106,14 +137,21 @@ func containsAll(columns, names []string) bool {
 	return !slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(columns, name) })
 }
 
-// open prepares the output for a replay. The caller must close it.
-func (o *output) open(ctx *operator.Context) {
-	o.changes, o.rows = spool.New(ctx), spill.NewBuffer(ctx, countedRowSchema)
+// openOutputs prepares the outputs of a graph for a replay. The caller must close them.
+func (r *execution) openOutputs(g *jobgraph.Graph) outputs {
+	all := outputsOf(g)
+	for name, o := range all {
+		r.open(name, o)
+	}
+	return all
 }
 
-func (o *output) close() {
-	o.changes.Close()
-	o.rows.Close()
+func (r *execution) open(name string, o *output) {
+	ctx := r.SpillContext()
+	o.changes, o.rows = spool.New(ctx), spill.NewBuffer(ctx, countedRowSchema)
+	if o.whole = r.Plan.Backfill && (o.view != "" || slices.Contains(r.Plan.Rewritten, name)); r.readViews[o.view] {
+		o.format = packed.New(o.schema)
+	}
 }
 
 // add records a change. The key is used only with upserts.
@@ -134,6 +172,8 @@ func (o *output) fold() error {
 		for row, count := range g.Rows[spool.Expected].All {
 			if !o.upsert {
 				row = g.Key
+			} else if o.whole && count < 0 { // a deleted key equals one that never had a row
+				continue
 			}
 			counted.Reset()
 			counted.Column(0).AppendBytes([]byte(row))

@@ -19,61 +19,85 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
+	"github.com/weirstream/weir/platform/engine/operator/window/watermarklimit"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/migrate"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// replay is one execution of a version over the input between the fork and the end of a run. It is deterministic as far
-// as the version's functions are: it has one goroutine, and its clock follows the times of the records.
+// replay is one execution of a version over the input between the fork and the end of a run. A backfill first reads the input before
+// the fork. A replay is deterministic as far as the version's functions are: it has one goroutine, and its clock follows the times
+// of the records.
 type replay struct {
-	run      *execution
-	plan     *deploy.ShadowPlan
-	direct   *runtime.Direct
-	clock    atomic.Int64 // microseconds
-	outputs  map[string]*output
-	muted    bool // the output belongs to the history before the fork
-	records  uint64
-	ended    map[string]bool  // sources
-	recorded []recordedOutput // not emitted yet
+	run       *execution
+	plan      *deploy.ShadowPlan
+	graph     *jobgraph.Graph // as it runs
+	direct    *runtime.Direct
+	clock     atomic.Int64 // microseconds
+	outputs   outputs
+	views     viewRows // the input of its view sources; nil if production has recorded it
+	inHistory bool     // it reads the input before the fork
+	limits    []*watermarklimit.Operator
+	records   uint64
+	ended     map[string]bool  // sources
+	recorded  []recordedOutput // not emitted yet
 
 	mu         sync.Mutex                // guards unanswered while the job runs
 	unanswered map[answerlog.Call]string // the targets of calls
 }
 
-// replay runs a version. It also returns the partial result of a version that fails. The caller must close the result.
-func (r *execution) replay(plan *deploy.ShadowPlan) (*replay, error) {
-	p := &replay{run: r, plan: plan, outputs: outputsOf(plan.Graph), muted: plan.Backfill, ended: map[string]bool{}, unanswered: map[answerlog.Call]string{}}
-	for _, o := range p.outputs {
-		o.open(r.SpillContext())
-	}
+func (r *execution) newReplay(plan *deploy.ShadowPlan, to outputs, views viewRows) *replay {
+	p := &replay{run: r, plan: plan, graph: plan.Graph, outputs: to, views: views, ended: map[string]bool{}, unanswered: map[answerlog.Call]string{}}
 	p.clock.Store(r.fork.Created)
-	if err := p.execute(); err != nil {
+	return p
+}
+
+// replayNew runs the new version. It also returns the partial result of a version that fails. The caller must close the outputs.
+func (r *execution) replayNew() (*replay, error) {
+	p := r.newReplay(r.Plan, r.openOutputs(r.Plan.Graph), r.newViews)
+	if err := p.execute(r.end); err != nil {
 		return p, err
 	}
-	for _, o := range p.outputs {
-		if err := o.fold(); err != nil {
-			return p, err
+	return p, p.outputs.fold()
+}
+
+// replayDeployed is like replayNew for the deployed version.
+func (r *execution) replayDeployed() (_ *replay, err error) {
+	p := r.newReplay(&deploy.ShadowPlan{Graph: r.fork.graph}, r.openOutputs(r.fork.graph), nil)
+	if r.Plan.Backfill {
+		err = r.addEarlierRows(p.outputs)
+	}
+	if err == nil && r.end != nil {
+		err = p.execute(r.end)
+	}
+	if err == nil {
+		err = p.outputs.fold()
+	}
+	return p, about("cannot replay the input through the deployed version", err)
+}
+
+func about(what string, err error) error {
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return nil
+}
+
+// execute feeds the job with the input up to a cut, and releases its state. Without a cut, it ends at the fork.
+func (p *replay) execute(end *cut) (err error) {
+	r, plan := p.run, p.plan
+	if p.inHistory = plan.Backfill; p.inHistory {
+		if p.graph, err = backfill.WithWatermarksOf(r.Context, r.worker.Blobs, plan.Graph, r.fork.graph, r.fork.manifest); err != nil {
+			return err
 		}
 	}
-	return p, nil
-}
-
-// close deletes the outputs.
-func (p *replay) close() {
-	for _, o := range p.outputs {
-		o.close()
-	}
-}
-
-// execute feeds the job with the input, and releases its state.
-func (p *replay) execute() (err error) {
-	r, plan := p.run, p.plan
+	mirrors := p.detachMirrors()
 	job := runtime.Job{Pipeline: r.Fork.Namespace + "/" + r.Fork.Pipeline, PipelineUID: r.UID, Born: r.Born, Attempt: 1}
-	p.direct, err = runtime.NewDirect(r.Context, job, plan.Graph, runtime.Services{
+	p.direct, err = runtime.NewDirect(r.Context, job, p.graph, runtime.Services{
 		Log: discardLog, Clock: func() time.Time { return time.UnixMicro(p.clock.Load()) },
 		NewOperator: p.newOperator, NewState: p.newState, Items: p.items, Memory: r.Account, SpillDir: r.worker.SpillDir,
 	})
@@ -84,26 +108,32 @@ func (p *replay) execute() (err error) {
 	if err := p.direct.Resume(); err != nil {
 		return err
 	}
+	if err := p.feedViews(mirrors); err != nil {
+		return err
+	}
 	var positions map[string][]snapshot.Item
 	if plan.Backfill {
 		positions, err = p.read(job, nil, r.fork)
 	} else {
 		positions, err = p.forkPositions()
 	}
-	if err != nil {
+	if err != nil || end == nil {
 		return err
 	}
-	p.muted = false
+	p.inHistory = false
+	for _, limit := range p.limits {
+		limit.Lift()
+	}
 	if err := p.loadRecorded(); err != nil {
 		return err
 	}
-	if _, err := p.read(job, positions, r.end); err != nil {
+	if _, err := p.read(job, positions, end); err != nil {
 		return err
 	}
 	if err := p.emitRecorded(math.MaxInt64); err != nil {
 		return err
 	}
-	return p.advance(r.end.Created)
+	return p.advance(end.Created)
 }
 
 var discardLog = slog.New(slog.DiscardHandler)
@@ -112,6 +142,10 @@ var discardLog = slog.New(slog.DiscardHandler)
 func (p *replay) newOperator(kind string) (operator.Operator, error) {
 	if kind == sink.Kind || kind == view.Kind {
 		return &collector{replay: p}, nil
+	}
+	if kind == watermarklimit.Kind {
+		p.limits = append(p.limits, watermarklimit.New())
+		return p.limits[len(p.limits)-1], nil
 	}
 	o := p.run.worker
 	return registry.New(kind, registry.Deps{

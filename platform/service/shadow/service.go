@@ -2,7 +2,8 @@
 //
 // A run takes a savepoint (the fork), waits while production reads more input, and then notes how far production has
 // read. It restores each version from the fork and replays that input to it, on a worker. The jobs have no
-// sinks, take no checkpoints and make no external calls, so the fork is all that a run stores. See ADR 102.
+// sinks, take no checkpoints and make no external calls, so the fork is all that a run stores. With a backfill, the new version
+// is recomputed from history instead, and all stored rows are compared. A preview does only that, for several pipelines. See ADR 102.
 package shadow
 
 import (
@@ -67,7 +68,7 @@ type Service struct {
 
 	mu        sync.Mutex          // guards runs and their reports
 	runs      []*run              // oldest first
-	admission workerjob.Admission // changed under mu, so that it contains exactly the active runs
+	admission workerjob.Admission // contains the active runs, which change under mu, and the previews by their IDs
 }
 
 // New returns the service.
@@ -114,8 +115,7 @@ func (s *Service) admit(r *run) error {
 		return problem.Hint(problem.Refuse(catalog.ErrConflict, "pipeline %s already has an active shadow run (%s)", r.pipeline.Name, s.runs[active].id),
 			"wait until it ends, or run weir pipeline shadow %s --cancel", r.pipeline.Name)
 	case err != nil:
-		return problem.Hint(problem.Refuse(catalog.ErrLimit, "too many shadow runs are active (the limits are %d per namespace and %d in total)", workerjob.MaxRunning, workerjob.MaxRunningTotal),
-			"retry after another shadow run has finished")
+		return errTooManyRuns()
 	}
 	reports := 0
 	for _, other := range s.runs {
@@ -229,7 +229,7 @@ func (s *Service) Run(ctx context.Context) {
 		})
 		if leads {
 			s.deleteSavepoints(ctx, func(id string) bool {
-				return !slices.ContainsFunc(s.all(), func(r *run) bool { return r.id == id && r.active() })
+				return !s.admission.Running(id) && !slices.ContainsFunc(s.all(), func(r *run) bool { return r.id == id && r.active() })
 			})
 		}
 	}

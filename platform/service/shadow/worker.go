@@ -33,12 +33,21 @@ type Job struct {
 	// Answers contains what production has recorded. More can arrive unless Final is set.
 	Answers map[answerlog.Call][]byte
 	Final   bool
+
+	// Steps makes the job a preview. It contains a job without an End for each pipeline, after those whose views it reads.
+	Steps []*Job
+	// Views contains the savepoints of the views that a preview reads from production, by view.
+	Views map[string]*catalog.Savepoint
+	// Empty contains the keys of the topics that do not exist yet.
+	Empty []string
 }
 
 // Result has either the report, or the calls for whose answers the job must be repeated.
 type Result struct {
 	Report  *weirv1.ShadowRun
 	Awaited []answerlog.Call
+	// Steps contains the reports of a preview.
+	Steps []*weirv1.ShadowRun
 }
 
 // Worker executes jobs.
@@ -55,15 +64,29 @@ type execution struct {
 	*Job
 	*workerjob.Execution
 	worker    *Worker
-	fork, end *cut
+	fork, end *cut // a preview has no end
 	awaited   []answerlog.Call
+	// production and shadow are the outputs of both versions, when compare has returned.
+	production, shadow outputs
+
+	// The other fields are set only in a preview.
+	readViews map[string]bool // the views that any step reads
+	// oldViews and newViews replace the view sources of each version, unless the fork contains their rows.
+	oldViews, newViews viewRows
 }
 
 // Execute runs a job. The report contains any error.
 func (w *Worker) Execute(ctx context.Context, job *Job) *Result {
+	if job.Steps != nil {
+		return w.preview(ctx, job)
+	}
 	r, report := &execution{Job: job, worker: w}, proto.CloneOf(job.Report)
 	err := w.Run(ctx, job.Fork.Namespace, job.Limits, "replays of shadow run "+job.ID, func(running *workerjob.Execution) error {
 		r.Execution = running
+		if err := r.load(); err != nil {
+			return err
+		}
+		defer r.close()
 		return r.compare(report)
 	})
 	if reportError(report, err, w.Redact); r.awaited != nil {
@@ -86,40 +109,42 @@ func (r *execution) load() (err error) {
 	return err
 }
 
-// compare replays the input to both versions, and fills in the result.
+func (r *execution) close() {
+	r.production.close()
+	r.shadow.close()
+}
+
+// compare replays the input to both versions, and fills in the result. The caller must call close.
 func (r *execution) compare(result *weirv1.ShadowRun) error {
-	if err := r.load(); err != nil {
+	production, err := r.replayDeployed()
+	if r.production = production.outputs; err != nil {
 		return err
-	}
-	deployed := &deploy.ShadowPlan{Graph: r.fork.graph}
-	production, err := r.replay(deployed)
-	defer production.close()
-	if err != nil {
-		return fmt.Errorf("cannot replay the input through the deployed version: %w", err)
 	}
 	result.InputRecords = production.records
 	if !r.Final && len(production.unanswered) > 0 {
 		r.awaited = slices.Collect(maps.Keys(production.unanswered))
 		return nil
 	}
-	shadow, err := r.replay(r.Plan)
-	defer shadow.close()
-	c := &comparison{execution: r.Execution, request: r.Request, report: result}
-	c.addCalls(production.unanswered, shadow.unanswered)
-	if err != nil {
+	shadow, err := r.replayNew()
+	r.shadow = shadow.outputs
+	c := &comparison{execution: r.Execution, request: r.Request, report: result, storedOnly: r.end == nil}
+	if c.addCalls(production.unanswered, shadow.unanswered); err != nil {
 		return fmt.Errorf("the new version failed: %w", err)
 	}
-	if err := c.addOutputs(production.outputs, shadow.outputs, nil); err != nil {
+	if c.storedOnly {
+		result.InputRecords = shadow.records
+	}
+	if err := c.addOutputs(r.production, r.shadow, nil); err != nil {
 		return err
 	}
 	if c.differingKeys > 0 {
 		// Differences between two replays of the same version are not caused by the change.
-		control, err := r.replay(deployed)
-		defer control.close()
+		control, err := r.replayDeployed()
+		defer control.outputs.close()
 		if err != nil {
-			return fmt.Errorf("cannot replay the input through the deployed version: %w", err)
+			return err
 		}
-		if err := c.addOutputs(production.outputs, shadow.outputs, control.outputs); err != nil {
+		if err := c.addOutputs(r.production, r.shadow, control.outputs); err != nil {
 			return err
 		}
 	}

@@ -166,3 +166,42 @@ func TestAProjectDefinesWhatItsStatementsWould(t *testing.T) {
 	u.contains(u.weir("apply", dir), "+ view since: created", "applied")
 	u.wants("SELECT EXTRACT(HOUR FROM t) AS h FROM since", "h\n0\n")
 }
+
+func TestARollbackOfAPipelineBackfillsItsResults(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	apply := func(column, more string) {
+		writeProject(t, dir, "p.sql", soldTable+"; CREATE TABLE copy (net INT) WITH ('connector' = 'topic', 'topic' = 'copy', 'format' = 'json');"+
+			"CREATE MATERIALIZED VIEW total AS SELECT SUM("+column+") AS n FROM sales;"+more)
+		u.contains(u.weir("pipeline", "apply", filepath.Join(dir, "p.sql"), "--backfill"), "pipeline p")
+		u.await("SELECT * FROM total", map[string]string{"net": "110", "gross": "137"}[column])
+		u.await("SHOW PIPELINES", "1 row")
+	}
+	u.weir("topic", "create", "copy")
+	apply("net", "")
+	apply("gross", "")
+	u.contains(u.weir("pipeline", "rollback", "p"), "is backfilling view total with revision 1")
+	u.await("SELECT * FROM total", "n\n110")
+
+	u.await("SHOW PIPELINES", "1 row")
+	apply("net", "INSERT INTO copy SELECT net FROM sales")
+	u.await("SELECT SUM(net) AS n FROM copy", "n\n110")
+	apply("gross", "INSERT INTO copy SELECT gross FROM sales")
+	u.await("SELECT SUM(net) AS n FROM copy", "n\n137")
+	u.contains(u.weir("pipeline", "rollback", "p"), "the records of topic copy would be replaced", "add --backfill")
+	u.contains(u.weir("pipeline", "rollback", "p", "--backfill"), "is backfilling")
+	u.await("SELECT n, (SELECT SUM(net) FROM copy) AS copied FROM total", "n copied\n110 110")
+}
+
+func TestTestsUseRecordedSchemas(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql",
+		"CREATE TABLE sales WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json'); CREATE MATERIALIZED VIEW total AS SELECT SUM(net) AS n FROM sales")
+	os.Mkdir(filepath.Join(dir, "tests"), 0o700)
+	writeProject(t, filepath.Join(dir, "tests"), "sum.yaml", "steps: [{insert: {sales: [{net: 1}, {net: 2}]}, expect: {total: [{n: 3}]}}]")
+	u.contains(u.weir("test", dir), `no schema for "topic topic=sold"`, "--record-schemas")
+	u.contains(u.weir("test", dir, "--record-schemas"), "contains 1 schema", "ok sum")
+	u.url = "http://weir.invalid"
+	u.contains(u.weir("test", dir), "ok sum")
+}

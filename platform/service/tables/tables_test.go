@@ -3,6 +3,7 @@ package tables_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -17,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/server"
 	"github.com/weirstream/weir/platform/tools/cli"
+	"github.com/weirstream/weir/platform/tools/local"
 )
 
 // user runs CLI commands against a server.
@@ -41,6 +43,10 @@ func (u *user) weir(args ...string) string {
 	u.t.Helper()
 	var out bytes.Buffer
 	env := cli.Env{Stdin: strings.NewReader(""), Stdout: &out, Stderr: &out, Getenv: func(string) string { return "" }}
+	env.Local.OpenProject = func(ctx context.Context, o cli.ProjectTestOptions) (cli.ProjectTester, error) {
+		return local.OpenApplication(ctx, o.Dir, o.Files, o.Topics, o.Describe, nil)
+	}
+	env.Local.RunTest = func(context.Context, cli.TestOptions) error { return errors.ErrUnsupported }
 	cli.Main(u.t.Context(), append([]string{"--server", u.url}, args...), env)
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	for i := range lines {

@@ -77,9 +77,9 @@ func (a *app) revisionTable(list []*weirv1.PipelineRevision) *table {
 
 func (a *app) pipelineRollback() *cobra.Command {
 	var (
-		o              outputFormat
-		allow, cascade bool
-		noWait         bool
+		o                outputFormat
+		allow, cascade   bool
+		noWait, backfill bool
 	)
 	cmd := &cobra.Command{
 		Use: "rollback NAME [REVISION]", Short: "Roll a pipeline back to an earlier revision",
@@ -88,7 +88,8 @@ uses the file and the module versions of that revision, even if newer modules ha
 been pushed. To list the revisions, run weir pipeline revisions.
 
 A rollback creates a new revision that continues from the current state; it does not
-restore old state. A rollback that would drop state is rejected unless you pass
+restore old state. If a view or keyed sink would not equal the earlier query, a backfill
+recomputes it. A rollback that would drop state is rejected unless you pass
 --allow-dropped-state.`,
 		Example: `  weir pipeline rollback flights
   weir pipeline rollback flights 3`,
@@ -106,13 +107,16 @@ restore old state. A rollback that would drop state is rejected unless you pass
 				to = n
 			}
 			r, err := c.pipelines.RollbackPipeline(cmd.Context(), connect.NewRequest(&weirv1.RollbackPipelineRequest{
-				Namespace: a.namespace, Name: args[0], Revision: to, AllowDroppedState: allow, Cascade: cascade,
+				Namespace: a.namespace, Name: args[0], Revision: to, AllowDroppedState: allow, Cascade: cascade, Backfill: backfill,
 			}))
 			if err != nil {
 				return fmt.Errorf("cannot roll back pipeline %q: %w", args[0], err)
 			}
-			if !noWait {
-				defer a.awaitTakeover(cmd.Context(), c, r.Msg.GetPipeline())
+			now := r.Msg.GetPipeline()
+			if !noWait && now.GetReplaces() != "" {
+				defer a.awaitBackfill(cmd.Context(), c, now)
+			} else if !noWait {
+				defer a.awaitTakeover(cmd.Context(), c, now)
 			}
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, r.Msg)
@@ -120,7 +124,11 @@ restore old state. A rollback that would drop state is rejected unless you pass
 			for _, w := range r.Msg.GetWarnings() {
 				a.confirm("%s %s", a.errs().yellow("warning:"), w.GetMessage())
 			}
-			now := r.Msg.GetPipeline()
+			if now.GetReplaces() != "" {
+				a.confirm("pipeline %s is backfilling %s with revision %d, and will replace %s when it has caught up",
+					now.GetName(), strings.Join(r.Msg.GetDiff().GetStartsEmpty(), ", "), r.Msg.GetRevision(), args[0])
+				return nil
+			}
 			if r.Msg.GetUnchanged() {
 				same := ""
 				if r.Msg.GetRevision() != now.GetRevision() {
@@ -140,6 +148,7 @@ restore old state. A rollback that would drop state is rejected unless you pass
 	}
 	noWaitFlag(cmd, &noWait)
 	cmd.Flags().BoolVar(&cascade, "cascade", false, "roll back even if that breaks pipelines that read its views")
+	cmd.Flags().BoolVar(&backfill, "backfill", false, "recompute all results, and rebuild output topics")
 	cmd.Flags().BoolVar(&allow, "allow-dropped-state", false, "roll back even if state is dropped")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -83,7 +84,7 @@ the versions differ, and 1 if the run fails or is inconclusive.`,
 	f.StringVar(&request.FromSavepoint, "from-savepoint", "", "fork the savepoint with this `ID`, and replay all input since then")
 	f.StringSliceVar(&request.Key, "key", nil, "`columns` that identify a key (default: the output's key, or its first column)")
 	f.StringSliceVar(&request.IgnoreColumns, "ignore-column", nil, "`columns` to exclude from the comparison")
-	f.BoolVar(&request.Backfill, "backfill", false, "recompute the new version's state from the history of its sources")
+	f.BoolVar(&request.Backfill, "backfill", false, "recompute the new version from the history of its sources, and compare all stored rows")
 	f.BoolVar(&request.AllowDroppedState, "allow-dropped-state", false, "start with empty state where the new version cannot use the existing state")
 	f.BoolVar(&cancel, "cancel", false, "cancel the pipeline's active shadow run")
 	outputFlag(cmd, &o, formatTable, formatJSON)
@@ -167,20 +168,25 @@ func (a *app) printShadow(run *weirv1.ShadowRun, o outputFormat) (err error) {
 	return said(ExitFailure)
 }
 
-func (a *app) printShadowText(run *weirv1.ShadowRun) error {
-	p, w := a.out(), a.env.Stdout
+// printDifferences prints the differing keys of a report, with a label for each version.
+func printDifferences(w io.Writer, p paint, run *weirv1.ShadowRun, before, after string) {
 	for _, o := range run.GetOutputs() {
 		fmt.Fprintf(w, "%s, by %s: differences in %s of %s\n", p.bold(o.GetName()), strings.Join(o.GetKey(), ", "), count(o.GetDifferingKeys()), many(o.GetKeys(), "key"))
 		shown := o.GetDifferences()[:min(len(o.GetDifferences()), shownShadowKeys)]
 		for _, d := range shown {
 			fmt.Fprintf(w, "  key %s\n", d.GetKey())
-			fmt.Fprintln(w, p.red("    production  "+shadowRows(d.GetProductionRows())))
-			fmt.Fprintln(w, p.green("    shadow      "+shadowRows(d.GetShadowRows())))
+			fmt.Fprintln(w, p.red(fmt.Sprintf("    %-12s%s", before, shadowRows(d.GetProductionRows()))))
+			fmt.Fprintln(w, p.green(fmt.Sprintf("    %-12s%s", after, shadowRows(d.GetShadowRows()))))
 		}
 		if more := o.GetDifferingKeys() - uint64(len(shown)); more > 0 {
-			fmt.Fprintf(w, "  and %s more; -o json and the console show up to 1,000\n", count(more))
+			fmt.Fprintf(w, "  and %s more; -o json shows up to 1,000\n", count(more))
 		}
 	}
+}
+
+func (a *app) printShadowText(run *weirv1.ShadowRun) error {
+	p, w := a.out(), a.env.Stdout
+	printDifferences(w, p, run, "production", "shadow")
 	if calls := run.GetUnansweredCalls(); len(calls) > 0 {
 		t := newTable("CALLS WITHOUT AN ANSWER", "NEW", "NOT RECORDED")
 		for _, c := range calls {

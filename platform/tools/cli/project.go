@@ -139,6 +139,10 @@ func (p *projectDirectory) message() *weirv1.Project {
 		t := p.settings.Topics[name]
 		out.Topics = append(out.Topics, &weirv1.ProjectTopic{Name: name, Partitions: t.Partitions, MaxAgeMs: uint64(t.MaxAge), MaxBytes: uint64(t.MaxBytes)})
 	}
+	for _, name := range slices.Sorted(maps.Keys(p.settings.Schedules)) {
+		s := p.settings.Schedules[name]
+		out.Schedules = append(out.Schedules, &weirv1.ProjectSchedule{Name: name, Workflow: s.Workflow, Cron: s.Cron, TimeZone: s.TimeZone, Json: string(s.JSON)})
+	}
 	return out
 }
 

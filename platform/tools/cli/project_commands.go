@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
@@ -17,7 +18,7 @@ type deployFlags struct {
 	environment       string
 	rebuild, accepted []string
 	adopt, noBuild    bool
-	noWait            bool
+	noWait, preview   bool
 	output            outputFormat
 }
 
@@ -61,14 +62,17 @@ that depend on them. Nothing is changed or uploaded.
 Each object is created (+), updated in place (~), rebuilt from history (*), dropped (-)
 or refused (!). The plan also lists every loss of state or records.
 
-The exit code is 4 if an object is refused. With --exit-code, it is 8 if there are
-changes.`,
-		Example: "  weir diff\n  weir diff ./billing --env production --exit-code\n  weir diff -o json",
+With --preview, the server also computes the rebuilt results, and the command shows the
+stored rows that would change. Changed modules are then pushed, but not deployed.
+
+The exit code is 4 if an object is refused, and 1 if a pipeline cannot be previewed. With
+--exit-code, it is 8 if there are changes.`,
+		Example: "  weir diff\n  weir diff ./billing --env production --exit-code\n  weir diff --preview\n  weir diff -o json",
 		Args:    atMostOne,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			d, err := a.planProject(cmd, c, args, &o)
 			if err == nil {
-				err = d.printPlan(o.output)
+				err = d.review(cmd.Context(), &o)
 			}
 			if err == nil && exitCode && d.has(isChanged) {
 				return said(ExitDiffers)
@@ -78,6 +82,7 @@ changes.`,
 	}
 	a.addPlanFlags(cmd, &o)
 	cmd.Flags().BoolVar(&o.noBuild, "no-build", false, "do not rebuild modules")
+	cmd.Flags().BoolVar(&o.preview, "preview", false, "also show the stored rows that would change")
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with code 8 if there are changes")
 	return cmd
 }
@@ -140,8 +145,8 @@ results. A second rollback therefore undoes the first.`,
 			if err := d.makePlan(cmd.Context()); err != nil {
 				return err
 			}
-			if dryRun {
-				return d.printPlan(o.output)
+			if dryRun || o.preview {
+				return d.review(cmd.Context(), &o)
 			}
 			return d.run(cmd.Context(), &o)
 		}),
@@ -150,6 +155,7 @@ results. A second rollback therefore undoes the first.`,
 	addApplyFlags(cmd, &o)
 	cmd.Flags().Uint64Var(&to, "to", 0, "ID of the change set to restore")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only print the plan")
+	cmd.Flags().BoolVar(&o.preview, "preview", false, "only print the plan, with the stored rows that would change")
 	return cmd
 }
 
@@ -196,6 +202,22 @@ func (d *deployment) run(ctx context.Context, o *deployFlags) error {
 	return err
 }
 
+// review prints the plan without applying it.
+func (d *deployment) review(ctx context.Context, o *deployFlags) error {
+	if o.preview {
+		if err := d.preview(ctx); err != nil {
+			return err
+		}
+	}
+	if err := d.printPlan(o.output); err != nil {
+		return err
+	}
+	if d.has(func(o *weirv1.ObjectChange) bool { return o.GetPreview().GetState() == weirv1.ShadowRun_STATE_FAILED }) {
+		return said(ExitFailure)
+	}
+	return nil
+}
+
 func (d *deployment) printPlan(format outputFormat) error {
 	if format == formatJSON {
 		return cmp.Or(printJSON(d.env.Stdout, d.plan), d.reportProblems())
@@ -227,6 +249,17 @@ func (a *app) printObjects(objects []*weirv1.ObjectChange) {
 		}
 		for _, loss := range o.GetLosses() {
 			fmt.Fprintln(w, inset(p.red("loss: ")+loss))
+		}
+		if run := o.GetPreview(); run != nil {
+			var text strings.Builder
+			printDifferences(&text, p, run, "deployed", "new")
+			for _, note := range run.GetNotes() {
+				fmt.Fprintln(&text, "note:", note)
+			}
+			fmt.Fprintf(&text, "preview: %s: %s", enumWord(run.GetState().Descriptor(), run.GetState().Number()), run.GetSummary())
+			for line := range strings.SplitSeq(text.String(), "\n") {
+				fmt.Fprintln(w, inset(line))
+			}
 		}
 	}
 }

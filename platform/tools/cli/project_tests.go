@@ -12,9 +12,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinefile/projectfile"
 	projects "github.com/weirstream/weir/platform/plan/project"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
 // projectTests is the directory of a project that contains its tests.
@@ -25,10 +28,11 @@ const maxTestBytes = 16 << 20
 
 // ProjectTestOptions describes the project that tests run against.
 type ProjectTestOptions struct {
-	Dir    string
-	Files  []projects.File
-	Topics []string
-	Log    io.Writer
+	Dir      string
+	Files    []projects.File
+	Topics   []string
+	Describe sqlfile.Describer
+	Log      io.Writer
 }
 
 // ProjectTester runs the tests of one project.
@@ -48,8 +52,12 @@ func projectTestFiles(dir string) []string {
 }
 
 // projectCases returns the tests of a project whose names match. The caller closes the tester.
-func (a *app) projectCases(ctx context.Context, dir, environment string, only *regexp.Regexp, build bool) (cases []runnableCase, tester ProjectTester, _ error) {
+func (a *app) projectCases(cmd *cobra.Command, dir, environment string, only *regexp.Regexp, build, record bool) (cases []runnableCase, tester ProjectTester, _ error) {
+	ctx := cmd.Context()
 	p, err := a.readManifest(dir, environment)
+	if record {
+		p, err = a.selectTarget(cmd, []string{dir}, environment)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -61,7 +69,16 @@ func (a *app) projectCases(ctx context.Context, dir, environment string, only *r
 			return nil, nil, err
 		}
 	}
-	tester, err = a.env.Local.OpenProject(ctx, ProjectTestOptions{Dir: dir, Files: p.files, Topics: slices.Sorted(maps.Keys(p.settings.Topics)), Log: a.env.Stderr})
+	schemas, err := a.readSchemas(p.path(schemasFile))
+	if err != nil {
+		return nil, nil, err
+	}
+	o := ProjectTestOptions{Dir: dir, Files: p.files, Topics: slices.Sorted(maps.Keys(p.settings.Topics)), Describe: schemas.describe, Log: a.env.Stderr}
+	if record {
+		tester, err = a.recordSchemas(ctx, o, schemas, p.path(schemasFile))
+	} else {
+		tester, err = a.env.Local.OpenProject(ctx, o)
+	}
 	for _, file := range projectTestFiles(dir) {
 		if name := strings.TrimSuffix(path.Base(file), path.Ext(file)); only.MatchString(name) {
 			cases = append(cases, runnableCase{name: name, run: func() (string, error) { return a.runProjectTest(ctx, tester, p.path(file)) }})

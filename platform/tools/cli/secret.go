@@ -107,20 +107,23 @@ func (a *app) secretList() *cobra.Command {
 }
 
 func (a *app) secretDelete() *cobra.Command {
-	return &cobra.Command{
+	var cascade bool
+	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a secret",
-		Long:              "Delete a secret. Running pipelines that use it continue until their tasks restart, and\nthen fail with an error that names the secret.",
+		Long:              "Delete a secret that no pipeline or persistent definition uses. With --cascade, running\npipelines that use it continue until their tasks restart, and then fail.",
 		Example:           "  weir secret delete db-password",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(secretNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
-			if _, err := c.secrets.DeleteSecret(cmd.Context(), connect.NewRequest(&weirv1.DeleteSecretRequest{Namespace: a.namespace, Name: args[0]})); err != nil {
+			if _, err := c.secrets.DeleteSecret(cmd.Context(), connect.NewRequest(&weirv1.DeleteSecretRequest{Namespace: a.namespace, Name: args[0], Cascade: cascade})); err != nil {
 				return fmt.Errorf("cannot delete secret %q: %w", args[0], err)
 			}
 			a.confirm("deleted secret %s", args[0])
 			return nil
 		}),
 	}
+	cmd.Flags().BoolVar(&cascade, "cascade", false, "delete the secret even if it is in use")
+	return cmd
 }
 
 func secretNames(ctx context.Context, c *clients, namespace string) ([]string, error) {

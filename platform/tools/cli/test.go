@@ -27,6 +27,7 @@ func (a *app) testCommand() *cobra.Command {
 		pattern, pipeline string
 		environment       string
 		update, asIs      bool
+		record            bool
 		o                 outputFormat
 	)
 	cmd := &cobra.Command{
@@ -83,13 +84,16 @@ tool (such as build.sh, go build or make), or with the command last passed to we
 			if err != nil {
 				return usageError(fmt.Errorf("--run %q: %w", pattern, err), "--run takes a regular expression that is matched against case names")
 			}
-			dir, ctx, searched := dirOf(args), cmd.Context(), casesFolder
+			dir, searched := dirOf(args), casesFolder
 			var cases []runnableCase
 			hasTests := pipeline == "" && len(projectTestFiles(dir)) > 0
+			if record && !hasTests {
+				return usageError(fmt.Errorf("--record-schemas requires a project with tests in %s", filepath.Join(dir, projectTests)), "write a test first")
+			}
 			if hasTests {
 				searched = projectTests
 				var tester ProjectTester
-				if cases, tester, err = a.projectCases(ctx, dir, environment, only, !asIs); err != nil {
+				if cases, tester, err = a.projectCases(cmd, dir, environment, only, !asIs, record); err != nil {
 					return err
 				}
 				defer func() { _ = tester.Close() }() // at worst, a temporary directory remains
@@ -113,6 +117,7 @@ tool (such as build.sh, go build or make), or with the command last passed to we
 	f.StringVar(&pipeline, "pipeline", "", "pipeline file (default: DIR/"+pipelineFile+" or DIR/"+pipelineQuery+")")
 	a.environmentFlag(cmd, &environment)
 	f.BoolVar(&asIs, "no-build", false, "do not rebuild modules")
+	f.BoolVar(&record, "record-schemas", false, "first store the columns of external tables, as the server reads them, in "+schemasFile)
 	f.BoolVar(&update, "update", false, "overwrite expected.jsonl with the actual output")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd

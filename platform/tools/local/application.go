@@ -2,7 +2,6 @@ package local
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -19,7 +18,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
-	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/modules"
@@ -33,6 +31,7 @@ type Application struct {
 	base        *project // has the modules of all pipelines, and no file
 	log         *slog.Logger
 	topics      []string
+	describe    sqlfile.Describer
 	definitions map[catalog.Object]projects.Definition
 	views       map[string]string // the tables that read the materialized views
 	pipelines   []plannedPipeline
@@ -44,7 +43,7 @@ type plannedPipeline struct {
 }
 
 // OpenApplication loads the modules of a project, and plans its pipelines. Its manifest declares the topics.
-func OpenApplication(ctx context.Context, dir string, files []projects.File, topics []string, log *slog.Logger) (_ *Application, err error) {
+func OpenApplication(ctx context.Context, dir string, files []projects.File, topics []string, describe sqlfile.Describer, log *slog.Logger) (_ *Application, err error) {
 	meter := budget.New(ctx, memory.NewRoot(memory.Budget(memory.DefaultLimit())))
 	parsed, err := projects.Parse(meter, files)
 	if err != nil {
@@ -57,7 +56,7 @@ func OpenApplication(ctx context.Context, dir string, files []projects.File, top
 	if err != nil {
 		return nil, err
 	}
-	a := &Application{log: log, topics: topics, definitions: map[catalog.Object]projects.Definition{}, views: map[string]string{}}
+	a := &Application{log: log, topics: topics, describe: describe, definitions: map[catalog.Object]projects.Definition{}, views: map[string]string{}}
 	a.base = &project{dir: dir, meter: meter, host: host, modules: modules.New(host, memblob.New(memblob.Options{})), known: map[string]planner.Module{}}
 	if err = a.loadModules(ctx, files); err == nil {
 		err = a.planAll(parsed)
@@ -146,9 +145,7 @@ func (a *Application) plan(path string, script *frontend.Script) (out plannedPip
 		complete = complete.WithViewTables(func(name string) string { return a.views[name] })
 		complete = complete.WithTopicTables(typed, func(name string) bool { return slices.Contains(a.topics, name) })
 	}
-	inferred, problems := complete.Inferred(func(string, json.RawMessage) (connector.Description, error) {
-		return connector.Description{}, errors.New("tests do not connect to external systems, so the columns must be declared")
-	})
+	inferred, problems := complete.Inferred(a.describe)
 	out.project = new(*a.base)
 	if len(problems) == 0 {
 		out.file, problems, err = inferred.Compile(a.base.meter, nil)

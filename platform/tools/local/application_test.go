@@ -33,7 +33,7 @@ steps:
 `
 
 func TestTheTestsOfAProjectRunAllOfItsPipelines(t *testing.T) {
-	a, err := OpenApplication(t.Context(), t.TempDir(), shopFiles, nil, nil)
+	a, err := OpenApplication(t.Context(), t.TempDir(), shopFiles, nil, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

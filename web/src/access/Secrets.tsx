@@ -44,7 +44,7 @@ export function Secrets() {
               { name: 'Name', cell: (s) => <code>{s.name}</code> },
               { name: 'Updated', cell: (s) => ago(s.set) },
               { name: 'Created', cell: (s) => ago(s.created) },
-              { name: '', cell: (s) => <Act label="Delete" tone="danger" sure="Pipelines that use this secret will fail to start." act={() => secrets.deleteSecret({ namespace, name: s.name })} /> },
+              { name: '', cell: (s) => <Act label="Delete" tone="danger" sure="The value cannot be restored. A secret that is in use is not deleted." act={() => secrets.deleteSecret({ namespace, name: s.name })} /> },
             ]}
           />
         )}

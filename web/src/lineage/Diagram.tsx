@@ -3,18 +3,32 @@ import { Link } from 'wouter'
 import { at } from '../app/place'
 import type { Node } from '../graph/fold'
 import { useArranged } from '../graph/useArranged'
-import { Icon } from '../ui/Icon'
+import { Icon, type Picture } from '../ui/Icon'
 import { State } from '../ui/State'
 import type { Entity } from './model'
 
 const unlimited = { width: 1e7, height: 1e6 } // the diagram scrolls, so the layout always runs from left to right
 const pageWidth = 1000
 const minZoom = 0.75
-const icons = { topic: 'topics', pipeline: 'pipelines', view: 'views', external: 'cluster' } as const
+const icons: Record<Entity['kind'], Picture> = {
+  topic: 'topics',
+  pipeline: 'pipelines',
+  'materialized view': 'views',
+  view: 'views',
+  external: 'cluster',
+  table: 'sql',
+  function: 'functions',
+  model: 'functions',
+  catalog: 'cluster',
+  module: 'modules',
+  secret: 'access',
+  schedule: 'projects',
+}
 
-/** linkOf returns the page of a topic, pipeline or view. */
+/** linkOf returns the page of an entity, or an empty string if it has none. */
 export function linkOf(e: Entity): string {
-  return e.kind === 'view' ? `${at(e.namespace, 'views')}?name=${encodeURIComponent(e.name)}` : at(e.namespace, `${e.kind}s`, e.name)
+  if (e.materialized) return `${at(e.namespace, 'views')}?name=${encodeURIComponent(e.name)}`
+  return ['topic', 'pipeline', 'module'].includes(e.kind) ? at(e.namespace, `${e.kind}s`, e.name) : ''
 }
 
 const nodeOf = (e: Entity): Node => ({
@@ -48,21 +62,21 @@ export function Diagram({ entities, focus }: { entities: readonly Entity[]; focu
           ))}
         </svg>
         {placed.map(({ entity: e, x, y }) => {
-          const props = { className: `operator ${e.kind}${e.id === focus ? ' chosen' : ''}`, style: { left: x, top: y }, title: e.name }
+          const props = { className: `operator ${e.kind === 'pipeline' ? e.kind : ''}${e.id === focus ? ' chosen' : ''}`, style: { left: x, top: y }, title: e.name }
           const content = (
             <>
               <div className="what">
                 <Icon name={icons[e.kind]} /> {e.kind === 'external' ? e.detail : e.kind}
               </div>
               <div className="name">{e.kind === 'external' ? e.name : e.id.slice(e.kind.length + 1)}</div>
-              {e.kind === 'pipeline' && (
+              {e.kind === 'pipeline' && e.detail && (
                 <div className="numbers">
                   <State name={e.detail} />
                 </div>
               )}
             </>
           )
-          return e.kind === 'external' ? (
+          return linkOf(e) === '' ? (
             <div key={e.id} {...props}>
               {content}
             </div>

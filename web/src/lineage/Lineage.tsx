@@ -4,8 +4,10 @@ import { Link } from 'wouter'
 import { pipelines } from '../api/client'
 import { at, useFilter, useNamespace } from '../app/place'
 import { useTitle } from '../app/title'
+import { changeSets } from '../projects/client'
 import { Table } from '../ui/Table'
 import { Show, viewOf } from '../ui/view'
+import { dependenciesOf } from './dependencies'
 import { Diagram, linkOf } from './Diagram'
 import { lineageOf, related, type Entity } from './model'
 
@@ -33,16 +35,23 @@ async function load(queries: QueryClient, namespace: string) {
   return { entities: lineageOf(namespace, graphs), omitted: all.length - graphs.length, unreadable: graphs.filter((g) => g.graph.length === 0).map((g) => g.name) }
 }
 
-/** Lineage shows how the topics, pipelines and views of a namespace feed each other. */
+async function loadDependencies(namespace: string) {
+  return { entities: dependenciesOf(namespace, (await changeSets.listDependencies({ namespace })).nodes), omitted: 0, unreadable: [] }
+}
+
+/** Lineage shows how the topics, pipelines and views of a namespace feed each other, or how all of its objects depend on each other. */
 export default function Lineage() {
   const namespace = useNamespace()
   useTitle('Lineage', namespace)
   const queries = useQueryClient()
   const [wanted, setFocus] = useFilter('focus', '', true)
-  const lineage = useQuery({ queryKey: ['lineage', namespace], queryFn: () => load(queries, namespace), refetchInterval: 15_000 })
+  const [mode, setMode] = useFilter('show', 'flow', true)
+  const isFlow = mode !== 'dependencies'
+  const lineage = useQuery({ queryKey: ['lineage', namespace, isFlow], queryFn: () => (isFlow ? load(queries, namespace) : loadDependencies(namespace)), refetchInterval: 15_000 })
   const all = lineage.data?.entities
   const focus = all?.some((e) => e.id === wanted) ? wanted : ''
   const shown = useMemo(() => (focus ? related(all ?? [], focus) : (all ?? [])), [all, focus])
+  const caption = isFlow ? 'Inputs and outputs' : 'Objects'
   const empty = (
     <p>
       No pipelines yet. <Link href={at(namespace, 'new')}>Create a pipeline</Link> to see its sources and results here.
@@ -52,8 +61,12 @@ export default function Lineage() {
     <>
       <div className="head">
         <h1>Lineage</h1>
-        <span className="dim">How the topics, pipelines and views in {namespace} feed each other</span>
+        <span className="dim">{isFlow ? `How the topics, pipelines and views in ${namespace} feed each other` : `Arrows lead from each object in ${namespace} to the objects that use it`}</span>
         <div className="end">
+          <select aria-label="Show" value={isFlow ? 'flow' : mode} onChange={(e) => setMode(e.target.value)}>
+            <option value="flow">Data flow</option>
+            <option value="dependencies">Dependencies</option>
+          </select>
           <select aria-label="Focus" value={focus} onChange={(e) => setFocus(e.target.value)}>
             <option value="">Whole namespace</option>
             {all
@@ -70,15 +83,15 @@ export default function Lineage() {
             {omitted > 0 && <p className="hot">Only the first {maxPipelines} pipelines are shown; {omitted} more exist.</p>}
             {unreadable.length > 0 && <p className="hot">The inputs and outputs of these pipelines cannot be read: {unreadable.join(', ')}.</p>}
             <Diagram entities={shown} focus={focus} />
-            <h2>Inputs and outputs</h2>
+            <h2>{caption}</h2>
             <Table
-              caption="Inputs and outputs"
-              rows={shown.filter((e) => e.kind === 'pipeline')}
+              caption={caption}
+              rows={shown.filter((e) => !isFlow || e.kind === 'pipeline')}
               rowKey={(p) => p.id}
               columns={[
-                { name: 'Pipeline', cell: (p) => <Link href={linkOf(p)}>{p.name}</Link> },
-                { name: 'Reads', cell: (p) => <Names entities={entities.filter((e) => p.inputs.includes(e.id))} /> },
-                { name: 'Writes', cell: (p) => <Names entities={entities.filter((e) => e.inputs.includes(p.id))} /> },
+                { name: isFlow ? 'Pipeline' : 'Object', cell: (p) => (isFlow ? <Link href={linkOf(p)}>{p.name}</Link> : <Names entities={[p]} />) },
+                { name: isFlow ? 'Reads' : 'Uses', cell: (p) => <Names entities={entities.filter((e) => p.inputs.includes(e.id))} /> },
+                { name: isFlow ? 'Writes' : 'Used by', cell: (p) => <Names entities={entities.filter((e) => e.inputs.includes(p.id))} /> },
               ]}
             />
           </>
@@ -91,7 +104,7 @@ export default function Lineage() {
 function Names({ entities }: { entities: Entity[] }) {
   return entities.map((e) => (
     <div key={e.id}>
-      <span className="dim">{e.kind === 'external' ? e.detail : e.kind}</span> {e.kind === 'external' ? e.name : <Link href={linkOf(e)}>{e.name}</Link>}
+      <span className="dim">{e.kind === 'external' ? e.detail : e.kind}</span> {linkOf(e) === '' ? e.name : <Link href={linkOf(e)}>{e.name}</Link>}
     </div>
   ))
 }

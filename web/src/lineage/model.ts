@@ -4,7 +4,9 @@ import { isInner, isLetters } from '../graph/fold'
 /** Entity is a node of the lineage graph. */
 export interface Entity {
   id: string
-  kind: 'topic' | 'pipeline' | 'view' | 'external'
+  kind: 'topic' | 'pipeline' | 'materialized view' | 'view' | 'external' | 'table' | 'function' | 'model' | 'catalog' | 'module' | 'secret' | 'schedule'
+  /** Set for a materialized view, whichever kind it is shown as. */
+  materialized?: boolean
   namespace: string
   name: string
   /** The connector of an external system, or the state of a pipeline. */
@@ -31,7 +33,7 @@ function endpointOf(namespace: string, pipeline: string, o: GraphOperator): Enti
   const option = (...keys: string[]) => keys.map((k) => options?.[k]).find((v): v is string => typeof v === 'string') ?? ''
   const own = (kind: 'topic' | 'view', qualified: string): Entity => {
     const [owner = '', local = ''] = qualified.includes('/') ? qualified.split('/') : [namespace, qualified]
-    return { id: `${kind} ${owner === namespace ? local : qualified}`, kind, namespace: owner, name: local, detail: '', inputs: [] }
+    return { id: `${kind} ${owner === namespace ? local : qualified}`, kind, materialized: kind === 'view', namespace: owner, name: local, detail: '', inputs: [] }
   }
   if (o.kind === 'view') return own('view', name)
   if (o.topic) return own('topic', o.topic)

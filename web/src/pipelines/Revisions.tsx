@@ -51,7 +51,7 @@ export default function Revisions({ namespace, name }: { namespace: string; name
                 ]}
               />
               {r.changes.length > 0 ? <TextDifference parts={partsOf(r.changes)} /> : <p className="dim">No diff is available for this revision.</p>}
-              {!r.current && r.canary === 0 && <Act label={`Roll back to revision ${r.revision}`} sure="The revision is applied again with its original module versions." act={() => pipelines.rollbackPipeline({ namespace, name, revision: r.revision })} />}
+              {!r.current && r.canary === 0 && <Act label={`Roll back to revision ${r.revision}`} sure="The revision is applied again with its original module versions. Views and keyed sinks are backfilled if their query differs." act={() => pipelines.rollbackPipeline({ namespace, name, revision: r.revision })} />}
             </>
           )}
         </OpenTable>

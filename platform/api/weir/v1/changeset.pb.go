@@ -80,7 +80,7 @@ func (x ObjectChange_Outcome) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ObjectChange_Outcome.Descriptor instead.
 func (ObjectChange_Outcome) EnumDescriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{4, 0}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{5, 0}
 }
 
 // Project contains the desired definitions of all objects that a project owns.
@@ -91,6 +91,7 @@ type Project struct {
 	Topics         []*ProjectTopic        `protobuf:"bytes,3,rep,name=topics,proto3" json:"topics,omitempty"`
 	Secrets        []string               `protobuf:"bytes,4,rep,name=secrets,proto3" json:"secrets,omitempty"`                                                                                                               // The names of the secrets that must exist.
 	ModuleVersions map[string]string      `protobuf:"bytes,5,rep,name=module_versions,json=moduleVersions,proto3" json:"module_versions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // As in ApplyPipelineRequest.
+	Schedules      []*ProjectSchedule     `protobuf:"bytes,6,rep,name=schedules,proto3" json:"schedules,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -160,6 +161,90 @@ func (x *Project) GetModuleVersions() map[string]string {
 	return nil
 }
 
+func (x *Project) GetSchedules() []*ProjectSchedule {
+	if x != nil {
+		return x.Schedules
+	}
+	return nil
+}
+
+// ProjectSchedule starts a workflow at each time of a cron expression.
+type ProjectSchedule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Workflow      string                 `protobuf:"bytes,2,opt,name=workflow,proto3" json:"workflow,omitempty"` // Its address, as NAMESPACE/NAME/ID.
+	Cron          string                 `protobuf:"bytes,3,opt,name=cron,proto3" json:"cron,omitempty"`
+	TimeZone      string                 `protobuf:"bytes,4,opt,name=time_zone,json=timeZone,proto3" json:"time_zone,omitempty"` // Defaults to UTC.
+	Json          string                 `protobuf:"bytes,5,opt,name=json,proto3" json:"json,omitempty"`                         // The value of each start; empty for none.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProjectSchedule) Reset() {
+	*x = ProjectSchedule{}
+	mi := &file_weir_v1_changeset_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProjectSchedule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProjectSchedule) ProtoMessage() {}
+
+func (x *ProjectSchedule) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_changeset_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProjectSchedule.ProtoReflect.Descriptor instead.
+func (*ProjectSchedule) Descriptor() ([]byte, []int) {
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ProjectSchedule) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ProjectSchedule) GetWorkflow() string {
+	if x != nil {
+		return x.Workflow
+	}
+	return ""
+}
+
+func (x *ProjectSchedule) GetCron() string {
+	if x != nil {
+		return x.Cron
+	}
+	return ""
+}
+
+func (x *ProjectSchedule) GetTimeZone() string {
+	if x != nil {
+		return x.TimeZone
+	}
+	return ""
+}
+
+func (x *ProjectSchedule) GetJson() string {
+	if x != nil {
+		return x.Json
+	}
+	return ""
+}
+
 // ProjectFile is a SQL script if its path ends with .sql, and otherwise a pipeline file.
 type ProjectFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -171,7 +256,7 @@ type ProjectFile struct {
 
 func (x *ProjectFile) Reset() {
 	*x = ProjectFile{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[1]
+	mi := &file_weir_v1_changeset_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -183,7 +268,7 @@ func (x *ProjectFile) String() string {
 func (*ProjectFile) ProtoMessage() {}
 
 func (x *ProjectFile) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[1]
+	mi := &file_weir_v1_changeset_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -196,7 +281,7 @@ func (x *ProjectFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProjectFile.ProtoReflect.Descriptor instead.
 func (*ProjectFile) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{1}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ProjectFile) GetPath() string {
@@ -225,7 +310,7 @@ type ProjectTopic struct {
 
 func (x *ProjectTopic) Reset() {
 	*x = ProjectTopic{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[2]
+	mi := &file_weir_v1_changeset_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -237,7 +322,7 @@ func (x *ProjectTopic) String() string {
 func (*ProjectTopic) ProtoMessage() {}
 
 func (x *ProjectTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[2]
+	mi := &file_weir_v1_changeset_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -250,7 +335,7 @@ func (x *ProjectTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProjectTopic.ProtoReflect.Descriptor instead.
 func (*ProjectTopic) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{2}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ProjectTopic) GetName() string {
@@ -295,7 +380,7 @@ type Deployment struct {
 
 func (x *Deployment) Reset() {
 	*x = Deployment{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[3]
+	mi := &file_weir_v1_changeset_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -307,7 +392,7 @@ func (x *Deployment) String() string {
 func (*Deployment) ProtoMessage() {}
 
 func (x *Deployment) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[3]
+	mi := &file_weir_v1_changeset_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -320,7 +405,7 @@ func (x *Deployment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deployment.ProtoReflect.Descriptor instead.
 func (*Deployment) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{3}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Deployment) GetProject() *Project {
@@ -354,7 +439,7 @@ func (x *Deployment) GetAdopt() bool {
 // ObjectChange describes what a change set does to an object.
 type ObjectChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // topic, table, view, function, model, catalog, pipeline or secret.
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // topic, table, view, function, model, catalog, pipeline, schedule or secret.
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Outcome       ObjectChange_Outcome   `protobuf:"varint,3,opt,name=outcome,proto3,enum=weir.v1.ObjectChange_Outcome" json:"outcome,omitempty"`
 	File          string                 `protobuf:"bytes,4,opt,name=file,proto3" json:"file,omitempty"` // The file that defines it; empty if there is none.
@@ -363,13 +448,14 @@ type ObjectChange struct {
 	Warnings      []*Problem             `protobuf:"bytes,7,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	Problems      []*Problem             `protobuf:"bytes,8,rep,name=problems,proto3" json:"problems,omitempty"`    // The reasons for a refusal. Their positions are in the file.
 	Dependent     bool                   `protobuf:"varint,9,opt,name=dependent,proto3" json:"dependent,omitempty"` // It is not part of the request, but uses one of the changed objects.
+	Preview       *ShadowRun             `protobuf:"bytes,10,opt,name=preview,proto3" json:"preview,omitempty"`     // The stored rows of a pipeline that would change. Only PreviewChangeSet sets it.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ObjectChange) Reset() {
 	*x = ObjectChange{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[4]
+	mi := &file_weir_v1_changeset_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -381,7 +467,7 @@ func (x *ObjectChange) String() string {
 func (*ObjectChange) ProtoMessage() {}
 
 func (x *ObjectChange) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[4]
+	mi := &file_weir_v1_changeset_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -394,7 +480,7 @@ func (x *ObjectChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ObjectChange.ProtoReflect.Descriptor instead.
 func (*ObjectChange) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{4}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ObjectChange) GetKind() string {
@@ -460,6 +546,13 @@ func (x *ObjectChange) GetDependent() bool {
 	return false
 }
 
+func (x *ObjectChange) GetPreview() *ShadowRun {
+	if x != nil {
+		return x.Preview
+	}
+	return nil
+}
+
 type PlanChangeSetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -471,7 +564,7 @@ type PlanChangeSetRequest struct {
 
 func (x *PlanChangeSetRequest) Reset() {
 	*x = PlanChangeSetRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[5]
+	mi := &file_weir_v1_changeset_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -483,7 +576,7 @@ func (x *PlanChangeSetRequest) String() string {
 func (*PlanChangeSetRequest) ProtoMessage() {}
 
 func (x *PlanChangeSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[5]
+	mi := &file_weir_v1_changeset_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -496,7 +589,7 @@ func (x *PlanChangeSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanChangeSetRequest.ProtoReflect.Descriptor instead.
 func (*PlanChangeSetRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{5}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PlanChangeSetRequest) GetNamespace() string {
@@ -530,7 +623,7 @@ type PlanChangeSetResponse struct {
 
 func (x *PlanChangeSetResponse) Reset() {
 	*x = PlanChangeSetResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[6]
+	mi := &file_weir_v1_changeset_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -542,7 +635,7 @@ func (x *PlanChangeSetResponse) String() string {
 func (*PlanChangeSetResponse) ProtoMessage() {}
 
 func (x *PlanChangeSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[6]
+	mi := &file_weir_v1_changeset_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -555,7 +648,7 @@ func (x *PlanChangeSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanChangeSetResponse.ProtoReflect.Descriptor instead.
 func (*PlanChangeSetResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{6}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PlanChangeSetResponse) GetObjects() []*ObjectChange {
@@ -572,6 +665,103 @@ func (x *PlanChangeSetResponse) GetDigest() string {
 	return ""
 }
 
+type PreviewChangeSetRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Deployment    *Deployment            `protobuf:"bytes,2,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewChangeSetRequest) Reset() {
+	*x = PreviewChangeSetRequest{}
+	mi := &file_weir_v1_changeset_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewChangeSetRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewChangeSetRequest) ProtoMessage() {}
+
+func (x *PreviewChangeSetRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_changeset_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewChangeSetRequest.ProtoReflect.Descriptor instead.
+func (*PreviewChangeSetRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *PreviewChangeSetRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *PreviewChangeSetRequest) GetDeployment() *Deployment {
+	if x != nil {
+		return x.Deployment
+	}
+	return nil
+}
+
+type PreviewChangeSetResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The plan, which also lists the unchanged pipelines that read a rebuilt view. With a refusal, nothing is previewed.
+	Objects       []*ObjectChange `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewChangeSetResponse) Reset() {
+	*x = PreviewChangeSetResponse{}
+	mi := &file_weir_v1_changeset_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewChangeSetResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewChangeSetResponse) ProtoMessage() {}
+
+func (x *PreviewChangeSetResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_changeset_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewChangeSetResponse.ProtoReflect.Descriptor instead.
+func (*PreviewChangeSetResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *PreviewChangeSetResponse) GetObjects() []*ObjectChange {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
 type ApplyChangeSetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -584,7 +774,7 @@ type ApplyChangeSetRequest struct {
 
 func (x *ApplyChangeSetRequest) Reset() {
 	*x = ApplyChangeSetRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[7]
+	mi := &file_weir_v1_changeset_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -596,7 +786,7 @@ func (x *ApplyChangeSetRequest) String() string {
 func (*ApplyChangeSetRequest) ProtoMessage() {}
 
 func (x *ApplyChangeSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[7]
+	mi := &file_weir_v1_changeset_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -609,7 +799,7 @@ func (x *ApplyChangeSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyChangeSetRequest.ProtoReflect.Descriptor instead.
 func (*ApplyChangeSetRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{7}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ApplyChangeSetRequest) GetNamespace() string {
@@ -649,7 +839,7 @@ type ApplyChangeSetResponse struct {
 
 func (x *ApplyChangeSetResponse) Reset() {
 	*x = ApplyChangeSetResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[8]
+	mi := &file_weir_v1_changeset_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -661,7 +851,7 @@ func (x *ApplyChangeSetResponse) String() string {
 func (*ApplyChangeSetResponse) ProtoMessage() {}
 
 func (x *ApplyChangeSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[8]
+	mi := &file_weir_v1_changeset_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -674,7 +864,7 @@ func (x *ApplyChangeSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyChangeSetResponse.ProtoReflect.Descriptor instead.
 func (*ApplyChangeSetResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{8}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ApplyChangeSetResponse) GetChangeSet() *ChangeSet {
@@ -701,7 +891,7 @@ type ChangeSet struct {
 
 func (x *ChangeSet) Reset() {
 	*x = ChangeSet{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[9]
+	mi := &file_weir_v1_changeset_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -713,7 +903,7 @@ func (x *ChangeSet) String() string {
 func (*ChangeSet) ProtoMessage() {}
 
 func (x *ChangeSet) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[9]
+	mi := &file_weir_v1_changeset_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -726,7 +916,7 @@ func (x *ChangeSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSet.ProtoReflect.Descriptor instead.
 func (*ChangeSet) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{9}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ChangeSet) GetId() uint64 {
@@ -797,13 +987,14 @@ type StoredChangeSet struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Project       *Project               `protobuf:"bytes,1,opt,name=project,proto3" json:"project,omitempty"`
 	Objects       []*ObjectChange        `protobuf:"bytes,2,rep,name=objects,proto3" json:"objects,omitempty"`
+	Unscheduled   []string               `protobuf:"bytes,3,rep,name=unscheduled,proto3" json:"unscheduled,omitempty"` // The addresses of the workflows whose schedules it removes.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StoredChangeSet) Reset() {
 	*x = StoredChangeSet{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[10]
+	mi := &file_weir_v1_changeset_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -815,7 +1006,7 @@ func (x *StoredChangeSet) String() string {
 func (*StoredChangeSet) ProtoMessage() {}
 
 func (x *StoredChangeSet) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[10]
+	mi := &file_weir_v1_changeset_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -828,7 +1019,7 @@ func (x *StoredChangeSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredChangeSet.ProtoReflect.Descriptor instead.
 func (*StoredChangeSet) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{10}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *StoredChangeSet) GetProject() *Project {
@@ -845,6 +1036,13 @@ func (x *StoredChangeSet) GetObjects() []*ObjectChange {
 	return nil
 }
 
+func (x *StoredChangeSet) GetUnscheduled() []string {
+	if x != nil {
+		return x.Unscheduled
+	}
+	return nil
+}
+
 type ListChangeSetsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -855,7 +1053,7 @@ type ListChangeSetsRequest struct {
 
 func (x *ListChangeSetsRequest) Reset() {
 	*x = ListChangeSetsRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[11]
+	mi := &file_weir_v1_changeset_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -867,7 +1065,7 @@ func (x *ListChangeSetsRequest) String() string {
 func (*ListChangeSetsRequest) ProtoMessage() {}
 
 func (x *ListChangeSetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[11]
+	mi := &file_weir_v1_changeset_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -880,7 +1078,7 @@ func (x *ListChangeSetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangeSetsRequest.ProtoReflect.Descriptor instead.
 func (*ListChangeSetsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{11}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListChangeSetsRequest) GetNamespace() string {
@@ -906,7 +1104,7 @@ type ListChangeSetsResponse struct {
 
 func (x *ListChangeSetsResponse) Reset() {
 	*x = ListChangeSetsResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[12]
+	mi := &file_weir_v1_changeset_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -918,7 +1116,7 @@ func (x *ListChangeSetsResponse) String() string {
 func (*ListChangeSetsResponse) ProtoMessage() {}
 
 func (x *ListChangeSetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[12]
+	mi := &file_weir_v1_changeset_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -931,7 +1129,7 @@ func (x *ListChangeSetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangeSetsResponse.ProtoReflect.Descriptor instead.
 func (*ListChangeSetsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{12}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListChangeSetsResponse) GetChangeSets() []*ChangeSet {
@@ -951,7 +1149,7 @@ type GetChangeSetRequest struct {
 
 func (x *GetChangeSetRequest) Reset() {
 	*x = GetChangeSetRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[13]
+	mi := &file_weir_v1_changeset_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -963,7 +1161,7 @@ func (x *GetChangeSetRequest) String() string {
 func (*GetChangeSetRequest) ProtoMessage() {}
 
 func (x *GetChangeSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[13]
+	mi := &file_weir_v1_changeset_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -976,7 +1174,7 @@ func (x *GetChangeSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeSetRequest.ProtoReflect.Descriptor instead.
 func (*GetChangeSetRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{13}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GetChangeSetRequest) GetNamespace() string {
@@ -1002,7 +1200,7 @@ type GetChangeSetResponse struct {
 
 func (x *GetChangeSetResponse) Reset() {
 	*x = GetChangeSetResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[14]
+	mi := &file_weir_v1_changeset_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1014,7 +1212,7 @@ func (x *GetChangeSetResponse) String() string {
 func (*GetChangeSetResponse) ProtoMessage() {}
 
 func (x *GetChangeSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[14]
+	mi := &file_weir_v1_changeset_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1027,7 +1225,7 @@ func (x *GetChangeSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeSetResponse.ProtoReflect.Descriptor instead.
 func (*GetChangeSetResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{14}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetChangeSetResponse) GetChangeSet() *ChangeSet {
@@ -1047,7 +1245,7 @@ type CancelChangeSetRequest struct {
 
 func (x *CancelChangeSetRequest) Reset() {
 	*x = CancelChangeSetRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[15]
+	mi := &file_weir_v1_changeset_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1059,7 +1257,7 @@ func (x *CancelChangeSetRequest) String() string {
 func (*CancelChangeSetRequest) ProtoMessage() {}
 
 func (x *CancelChangeSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[15]
+	mi := &file_weir_v1_changeset_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1072,7 +1270,7 @@ func (x *CancelChangeSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelChangeSetRequest.ProtoReflect.Descriptor instead.
 func (*CancelChangeSetRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{15}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CancelChangeSetRequest) GetNamespace() string {
@@ -1097,7 +1295,7 @@ type CancelChangeSetResponse struct {
 
 func (x *CancelChangeSetResponse) Reset() {
 	*x = CancelChangeSetResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[16]
+	mi := &file_weir_v1_changeset_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1109,7 +1307,7 @@ func (x *CancelChangeSetResponse) String() string {
 func (*CancelChangeSetResponse) ProtoMessage() {}
 
 func (x *CancelChangeSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[16]
+	mi := &file_weir_v1_changeset_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1122,23 +1320,196 @@ func (x *CancelChangeSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelChangeSetResponse.ProtoReflect.Descriptor instead.
 func (*CancelChangeSetResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{16}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{19}
+}
+
+type ListDependenciesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDependenciesRequest) Reset() {
+	*x = ListDependenciesRequest{}
+	mi := &file_weir_v1_changeset_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDependenciesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDependenciesRequest) ProtoMessage() {}
+
+func (x *ListDependenciesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_changeset_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDependenciesRequest.ProtoReflect.Descriptor instead.
+func (*ListDependenciesRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ListDependenciesRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+type ListDependenciesResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Nodes         []*DependencyNode      `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListDependenciesResponse) Reset() {
+	*x = ListDependenciesResponse{}
+	mi := &file_weir_v1_changeset_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListDependenciesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListDependenciesResponse) ProtoMessage() {}
+
+func (x *ListDependenciesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_changeset_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListDependenciesResponse.ProtoReflect.Descriptor instead.
+func (*ListDependenciesResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ListDependenciesResponse) GetNodes() []*DependencyNode {
+	if x != nil {
+		return x.Nodes
+	}
+	return nil
+}
+
+// DependencyNode is an object of a namespace.
+type DependencyNode struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // Unique in the namespace.
+	// topic, secret, module, table, view, materialized view, function, model, catalog, pipeline or schedule.
+	Kind          string   `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	Name          string   `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	Project       string   `protobuf:"bytes,4,opt,name=project,proto3" json:"project,omitempty"` // The project that owns it; empty if there is none.
+	Uses          []string `protobuf:"bytes,5,rep,name=uses,proto3" json:"uses,omitempty"`       // The IDs of the existing objects that it uses. A materialized view uses its pipeline.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DependencyNode) Reset() {
+	*x = DependencyNode{}
+	mi := &file_weir_v1_changeset_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DependencyNode) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DependencyNode) ProtoMessage() {}
+
+func (x *DependencyNode) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_changeset_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DependencyNode.ProtoReflect.Descriptor instead.
+func (*DependencyNode) Descriptor() ([]byte, []int) {
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *DependencyNode) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *DependencyNode) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *DependencyNode) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *DependencyNode) GetProject() string {
+	if x != nil {
+		return x.Project
+	}
+	return ""
+}
+
+func (x *DependencyNode) GetUses() []string {
+	if x != nil {
+		return x.Uses
+	}
+	return nil
 }
 
 var File_weir_v1_changeset_proto protoreflect.FileDescriptor
 
 const file_weir_v1_changeset_proto_rawDesc = "" +
 	"\n" +
-	"\x17weir/v1/changeset.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16weir/v1/pipeline.proto\"\xa4\x02\n" +
+	"\x17weir/v1/changeset.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16weir/v1/pipeline.proto\x1a\x14weir/v1/shadow.proto\"\xdc\x02\n" +
 	"\aProject\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
 	"\x05files\x18\x02 \x03(\v2\x14.weir.v1.ProjectFileR\x05files\x12-\n" +
 	"\x06topics\x18\x03 \x03(\v2\x15.weir.v1.ProjectTopicR\x06topics\x12\x18\n" +
 	"\asecrets\x18\x04 \x03(\tR\asecrets\x12M\n" +
-	"\x0fmodule_versions\x18\x05 \x03(\v2$.weir.v1.Project.ModuleVersionsEntryR\x0emoduleVersions\x1aA\n" +
+	"\x0fmodule_versions\x18\x05 \x03(\v2$.weir.v1.Project.ModuleVersionsEntryR\x0emoduleVersions\x126\n" +
+	"\tschedules\x18\x06 \x03(\v2\x18.weir.v1.ProjectScheduleR\tschedules\x1aA\n" +
 	"\x13ModuleVersionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"5\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x86\x01\n" +
+	"\x0fProjectSchedule\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bworkflow\x18\x02 \x01(\tR\bworkflow\x12\x12\n" +
+	"\x04cron\x18\x03 \x01(\tR\x04cron\x12\x1b\n" +
+	"\ttime_zone\x18\x04 \x01(\tR\btimeZone\x12\x12\n" +
+	"\x04json\x18\x05 \x01(\tR\x04json\"5\n" +
 	"\vProjectFile\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\"}\n" +
@@ -1155,7 +1526,7 @@ const file_weir_v1_changeset_proto_rawDesc = "" +
 	"\aproject\x18\x01 \x01(\v2\x10.weir.v1.ProjectR\aproject\x12\x18\n" +
 	"\arestore\x18\x02 \x01(\x04R\arestore\x12\x18\n" +
 	"\arebuild\x18\x03 \x03(\tR\arebuild\x12\x14\n" +
-	"\x05adopt\x18\x04 \x01(\bR\x05adopt\"\xd4\x03\n" +
+	"\x05adopt\x18\x04 \x01(\bR\x05adopt\"\x82\x04\n" +
 	"\fObjectChange\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x127\n" +
@@ -1165,7 +1536,9 @@ const file_weir_v1_changeset_proto_rawDesc = "" +
 	"\x06losses\x18\x06 \x03(\tR\x06losses\x12,\n" +
 	"\bwarnings\x18\a \x03(\v2\x10.weir.v1.ProblemR\bwarnings\x12,\n" +
 	"\bproblems\x18\b \x03(\v2\x10.weir.v1.ProblemR\bproblems\x12\x1c\n" +
-	"\tdependent\x18\t \x01(\bR\tdependent\"\xa2\x01\n" +
+	"\tdependent\x18\t \x01(\bR\tdependent\x12,\n" +
+	"\apreview\x18\n" +
+	" \x01(\v2\x12.weir.v1.ShadowRunR\apreview\"\xa2\x01\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11OUTCOME_UNCHANGED\x10\x01\x12\x13\n" +
@@ -1182,7 +1555,14 @@ const file_weir_v1_changeset_proto_rawDesc = "" +
 	"\rlocal_modules\x18\x03 \x03(\v2\x14.weir.v1.LocalModuleR\flocalModules\"`\n" +
 	"\x15PlanChangeSetResponse\x12/\n" +
 	"\aobjects\x18\x01 \x03(\v2\x15.weir.v1.ObjectChangeR\aobjects\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\tR\x06digest\"\xa7\x01\n" +
+	"\x06digest\x18\x02 \x01(\tR\x06digest\"l\n" +
+	"\x17PreviewChangeSetRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x123\n" +
+	"\n" +
+	"deployment\x18\x02 \x01(\v2\x13.weir.v1.DeploymentR\n" +
+	"deployment\"K\n" +
+	"\x18PreviewChangeSetResponse\x12/\n" +
+	"\aobjects\x18\x01 \x03(\v2\x15.weir.v1.ObjectChangeR\aobjects\"\xa7\x01\n" +
 	"\x15ApplyChangeSetRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x123\n" +
 	"\n" +
@@ -1202,10 +1582,11 @@ const file_weir_v1_changeset_proto_rawDesc = "" +
 	"\x05since\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x14\n" +
 	"\x05error\x18\a \x01(\tR\x05error\x12\x1b\n" +
 	"\twaits_for\x18\b \x01(\tR\bwaitsFor\x12/\n" +
-	"\aobjects\x18\t \x03(\v2\x15.weir.v1.ObjectChangeR\aobjects\"n\n" +
+	"\aobjects\x18\t \x03(\v2\x15.weir.v1.ObjectChangeR\aobjects\"\x90\x01\n" +
 	"\x0fStoredChangeSet\x12*\n" +
 	"\aproject\x18\x01 \x01(\v2\x10.weir.v1.ProjectR\aproject\x12/\n" +
-	"\aobjects\x18\x02 \x03(\v2\x15.weir.v1.ObjectChangeR\aobjects\"O\n" +
+	"\aobjects\x18\x02 \x03(\v2\x15.weir.v1.ObjectChangeR\aobjects\x12 \n" +
+	"\vunscheduled\x18\x03 \x03(\tR\vunscheduled\"O\n" +
 	"\x15ListChangeSetsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x18\n" +
 	"\aproject\x18\x02 \x01(\tR\aproject\"M\n" +
@@ -1221,13 +1602,25 @@ const file_weir_v1_changeset_proto_rawDesc = "" +
 	"\x16CancelChangeSetRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\"\x19\n" +
-	"\x17CancelChangeSetResponse2\xb5\x03\n" +
+	"\x17CancelChangeSetResponse\"7\n" +
+	"\x17ListDependenciesRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"I\n" +
+	"\x18ListDependenciesResponse\x12-\n" +
+	"\x05nodes\x18\x01 \x03(\v2\x17.weir.v1.DependencyNodeR\x05nodes\"v\n" +
+	"\x0eDependencyNode\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x18\n" +
+	"\aproject\x18\x04 \x01(\tR\aproject\x12\x12\n" +
+	"\x04uses\x18\x05 \x03(\tR\x04uses2\xec\x04\n" +
 	"\x10ChangeSetService\x12N\n" +
-	"\rPlanChangeSet\x12\x1d.weir.v1.PlanChangeSetRequest\x1a\x1e.weir.v1.PlanChangeSetResponse\x12Q\n" +
+	"\rPlanChangeSet\x12\x1d.weir.v1.PlanChangeSetRequest\x1a\x1e.weir.v1.PlanChangeSetResponse\x12W\n" +
+	"\x10PreviewChangeSet\x12 .weir.v1.PreviewChangeSetRequest\x1a!.weir.v1.PreviewChangeSetResponse\x12Q\n" +
 	"\x0eApplyChangeSet\x12\x1e.weir.v1.ApplyChangeSetRequest\x1a\x1f.weir.v1.ApplyChangeSetResponse\x12V\n" +
 	"\x0eListChangeSets\x12\x1e.weir.v1.ListChangeSetsRequest\x1a\x1f.weir.v1.ListChangeSetsResponse\"\x03\x90\x02\x01\x12P\n" +
 	"\fGetChangeSet\x12\x1c.weir.v1.GetChangeSetRequest\x1a\x1d.weir.v1.GetChangeSetResponse\"\x03\x90\x02\x01\x12T\n" +
-	"\x0fCancelChangeSet\x12\x1f.weir.v1.CancelChangeSetRequest\x1a .weir.v1.CancelChangeSetResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
+	"\x0fCancelChangeSet\x12\x1f.weir.v1.CancelChangeSetRequest\x1a .weir.v1.CancelChangeSetResponse\x12\\\n" +
+	"\x10ListDependencies\x12 .weir.v1.ListDependenciesRequest\x1a!.weir.v1.ListDependenciesResponse\"\x03\x90\x02\x01B8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 
 var (
 	file_weir_v1_changeset_proto_rawDescOnce sync.Once
@@ -1242,66 +1635,82 @@ func file_weir_v1_changeset_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_changeset_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_weir_v1_changeset_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
+var file_weir_v1_changeset_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_weir_v1_changeset_proto_goTypes = []any{
-	(ObjectChange_Outcome)(0),       // 0: weir.v1.ObjectChange.Outcome
-	(*Project)(nil),                 // 1: weir.v1.Project
-	(*ProjectFile)(nil),             // 2: weir.v1.ProjectFile
-	(*ProjectTopic)(nil),            // 3: weir.v1.ProjectTopic
-	(*Deployment)(nil),              // 4: weir.v1.Deployment
-	(*ObjectChange)(nil),            // 5: weir.v1.ObjectChange
-	(*PlanChangeSetRequest)(nil),    // 6: weir.v1.PlanChangeSetRequest
-	(*PlanChangeSetResponse)(nil),   // 7: weir.v1.PlanChangeSetResponse
-	(*ApplyChangeSetRequest)(nil),   // 8: weir.v1.ApplyChangeSetRequest
-	(*ApplyChangeSetResponse)(nil),  // 9: weir.v1.ApplyChangeSetResponse
-	(*ChangeSet)(nil),               // 10: weir.v1.ChangeSet
-	(*StoredChangeSet)(nil),         // 11: weir.v1.StoredChangeSet
-	(*ListChangeSetsRequest)(nil),   // 12: weir.v1.ListChangeSetsRequest
-	(*ListChangeSetsResponse)(nil),  // 13: weir.v1.ListChangeSetsResponse
-	(*GetChangeSetRequest)(nil),     // 14: weir.v1.GetChangeSetRequest
-	(*GetChangeSetResponse)(nil),    // 15: weir.v1.GetChangeSetResponse
-	(*CancelChangeSetRequest)(nil),  // 16: weir.v1.CancelChangeSetRequest
-	(*CancelChangeSetResponse)(nil), // 17: weir.v1.CancelChangeSetResponse
-	nil,                             // 18: weir.v1.Project.ModuleVersionsEntry
-	(*Problem)(nil),                 // 19: weir.v1.Problem
-	(*LocalModule)(nil),             // 20: weir.v1.LocalModule
-	(*timestamppb.Timestamp)(nil),   // 21: google.protobuf.Timestamp
+	(ObjectChange_Outcome)(0),        // 0: weir.v1.ObjectChange.Outcome
+	(*Project)(nil),                  // 1: weir.v1.Project
+	(*ProjectSchedule)(nil),          // 2: weir.v1.ProjectSchedule
+	(*ProjectFile)(nil),              // 3: weir.v1.ProjectFile
+	(*ProjectTopic)(nil),             // 4: weir.v1.ProjectTopic
+	(*Deployment)(nil),               // 5: weir.v1.Deployment
+	(*ObjectChange)(nil),             // 6: weir.v1.ObjectChange
+	(*PlanChangeSetRequest)(nil),     // 7: weir.v1.PlanChangeSetRequest
+	(*PlanChangeSetResponse)(nil),    // 8: weir.v1.PlanChangeSetResponse
+	(*PreviewChangeSetRequest)(nil),  // 9: weir.v1.PreviewChangeSetRequest
+	(*PreviewChangeSetResponse)(nil), // 10: weir.v1.PreviewChangeSetResponse
+	(*ApplyChangeSetRequest)(nil),    // 11: weir.v1.ApplyChangeSetRequest
+	(*ApplyChangeSetResponse)(nil),   // 12: weir.v1.ApplyChangeSetResponse
+	(*ChangeSet)(nil),                // 13: weir.v1.ChangeSet
+	(*StoredChangeSet)(nil),          // 14: weir.v1.StoredChangeSet
+	(*ListChangeSetsRequest)(nil),    // 15: weir.v1.ListChangeSetsRequest
+	(*ListChangeSetsResponse)(nil),   // 16: weir.v1.ListChangeSetsResponse
+	(*GetChangeSetRequest)(nil),      // 17: weir.v1.GetChangeSetRequest
+	(*GetChangeSetResponse)(nil),     // 18: weir.v1.GetChangeSetResponse
+	(*CancelChangeSetRequest)(nil),   // 19: weir.v1.CancelChangeSetRequest
+	(*CancelChangeSetResponse)(nil),  // 20: weir.v1.CancelChangeSetResponse
+	(*ListDependenciesRequest)(nil),  // 21: weir.v1.ListDependenciesRequest
+	(*ListDependenciesResponse)(nil), // 22: weir.v1.ListDependenciesResponse
+	(*DependencyNode)(nil),           // 23: weir.v1.DependencyNode
+	nil,                              // 24: weir.v1.Project.ModuleVersionsEntry
+	(*Problem)(nil),                  // 25: weir.v1.Problem
+	(*ShadowRun)(nil),                // 26: weir.v1.ShadowRun
+	(*LocalModule)(nil),              // 27: weir.v1.LocalModule
+	(*timestamppb.Timestamp)(nil),    // 28: google.protobuf.Timestamp
 }
 var file_weir_v1_changeset_proto_depIdxs = []int32{
-	2,  // 0: weir.v1.Project.files:type_name -> weir.v1.ProjectFile
-	3,  // 1: weir.v1.Project.topics:type_name -> weir.v1.ProjectTopic
-	18, // 2: weir.v1.Project.module_versions:type_name -> weir.v1.Project.ModuleVersionsEntry
-	1,  // 3: weir.v1.Deployment.project:type_name -> weir.v1.Project
-	0,  // 4: weir.v1.ObjectChange.outcome:type_name -> weir.v1.ObjectChange.Outcome
-	19, // 5: weir.v1.ObjectChange.warnings:type_name -> weir.v1.Problem
-	19, // 6: weir.v1.ObjectChange.problems:type_name -> weir.v1.Problem
-	4,  // 7: weir.v1.PlanChangeSetRequest.deployment:type_name -> weir.v1.Deployment
-	20, // 8: weir.v1.PlanChangeSetRequest.local_modules:type_name -> weir.v1.LocalModule
-	5,  // 9: weir.v1.PlanChangeSetResponse.objects:type_name -> weir.v1.ObjectChange
-	4,  // 10: weir.v1.ApplyChangeSetRequest.deployment:type_name -> weir.v1.Deployment
-	10, // 11: weir.v1.ApplyChangeSetResponse.change_set:type_name -> weir.v1.ChangeSet
-	21, // 12: weir.v1.ChangeSet.created:type_name -> google.protobuf.Timestamp
-	21, // 13: weir.v1.ChangeSet.since:type_name -> google.protobuf.Timestamp
-	5,  // 14: weir.v1.ChangeSet.objects:type_name -> weir.v1.ObjectChange
-	1,  // 15: weir.v1.StoredChangeSet.project:type_name -> weir.v1.Project
-	5,  // 16: weir.v1.StoredChangeSet.objects:type_name -> weir.v1.ObjectChange
-	10, // 17: weir.v1.ListChangeSetsResponse.change_sets:type_name -> weir.v1.ChangeSet
-	10, // 18: weir.v1.GetChangeSetResponse.change_set:type_name -> weir.v1.ChangeSet
-	6,  // 19: weir.v1.ChangeSetService.PlanChangeSet:input_type -> weir.v1.PlanChangeSetRequest
-	8,  // 20: weir.v1.ChangeSetService.ApplyChangeSet:input_type -> weir.v1.ApplyChangeSetRequest
-	12, // 21: weir.v1.ChangeSetService.ListChangeSets:input_type -> weir.v1.ListChangeSetsRequest
-	14, // 22: weir.v1.ChangeSetService.GetChangeSet:input_type -> weir.v1.GetChangeSetRequest
-	16, // 23: weir.v1.ChangeSetService.CancelChangeSet:input_type -> weir.v1.CancelChangeSetRequest
-	7,  // 24: weir.v1.ChangeSetService.PlanChangeSet:output_type -> weir.v1.PlanChangeSetResponse
-	9,  // 25: weir.v1.ChangeSetService.ApplyChangeSet:output_type -> weir.v1.ApplyChangeSetResponse
-	13, // 26: weir.v1.ChangeSetService.ListChangeSets:output_type -> weir.v1.ListChangeSetsResponse
-	15, // 27: weir.v1.ChangeSetService.GetChangeSet:output_type -> weir.v1.GetChangeSetResponse
-	17, // 28: weir.v1.ChangeSetService.CancelChangeSet:output_type -> weir.v1.CancelChangeSetResponse
-	24, // [24:29] is the sub-list for method output_type
-	19, // [19:24] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	3,  // 0: weir.v1.Project.files:type_name -> weir.v1.ProjectFile
+	4,  // 1: weir.v1.Project.topics:type_name -> weir.v1.ProjectTopic
+	24, // 2: weir.v1.Project.module_versions:type_name -> weir.v1.Project.ModuleVersionsEntry
+	2,  // 3: weir.v1.Project.schedules:type_name -> weir.v1.ProjectSchedule
+	1,  // 4: weir.v1.Deployment.project:type_name -> weir.v1.Project
+	0,  // 5: weir.v1.ObjectChange.outcome:type_name -> weir.v1.ObjectChange.Outcome
+	25, // 6: weir.v1.ObjectChange.warnings:type_name -> weir.v1.Problem
+	25, // 7: weir.v1.ObjectChange.problems:type_name -> weir.v1.Problem
+	26, // 8: weir.v1.ObjectChange.preview:type_name -> weir.v1.ShadowRun
+	5,  // 9: weir.v1.PlanChangeSetRequest.deployment:type_name -> weir.v1.Deployment
+	27, // 10: weir.v1.PlanChangeSetRequest.local_modules:type_name -> weir.v1.LocalModule
+	6,  // 11: weir.v1.PlanChangeSetResponse.objects:type_name -> weir.v1.ObjectChange
+	5,  // 12: weir.v1.PreviewChangeSetRequest.deployment:type_name -> weir.v1.Deployment
+	6,  // 13: weir.v1.PreviewChangeSetResponse.objects:type_name -> weir.v1.ObjectChange
+	5,  // 14: weir.v1.ApplyChangeSetRequest.deployment:type_name -> weir.v1.Deployment
+	13, // 15: weir.v1.ApplyChangeSetResponse.change_set:type_name -> weir.v1.ChangeSet
+	28, // 16: weir.v1.ChangeSet.created:type_name -> google.protobuf.Timestamp
+	28, // 17: weir.v1.ChangeSet.since:type_name -> google.protobuf.Timestamp
+	6,  // 18: weir.v1.ChangeSet.objects:type_name -> weir.v1.ObjectChange
+	1,  // 19: weir.v1.StoredChangeSet.project:type_name -> weir.v1.Project
+	6,  // 20: weir.v1.StoredChangeSet.objects:type_name -> weir.v1.ObjectChange
+	13, // 21: weir.v1.ListChangeSetsResponse.change_sets:type_name -> weir.v1.ChangeSet
+	13, // 22: weir.v1.GetChangeSetResponse.change_set:type_name -> weir.v1.ChangeSet
+	23, // 23: weir.v1.ListDependenciesResponse.nodes:type_name -> weir.v1.DependencyNode
+	7,  // 24: weir.v1.ChangeSetService.PlanChangeSet:input_type -> weir.v1.PlanChangeSetRequest
+	9,  // 25: weir.v1.ChangeSetService.PreviewChangeSet:input_type -> weir.v1.PreviewChangeSetRequest
+	11, // 26: weir.v1.ChangeSetService.ApplyChangeSet:input_type -> weir.v1.ApplyChangeSetRequest
+	15, // 27: weir.v1.ChangeSetService.ListChangeSets:input_type -> weir.v1.ListChangeSetsRequest
+	17, // 28: weir.v1.ChangeSetService.GetChangeSet:input_type -> weir.v1.GetChangeSetRequest
+	19, // 29: weir.v1.ChangeSetService.CancelChangeSet:input_type -> weir.v1.CancelChangeSetRequest
+	21, // 30: weir.v1.ChangeSetService.ListDependencies:input_type -> weir.v1.ListDependenciesRequest
+	8,  // 31: weir.v1.ChangeSetService.PlanChangeSet:output_type -> weir.v1.PlanChangeSetResponse
+	10, // 32: weir.v1.ChangeSetService.PreviewChangeSet:output_type -> weir.v1.PreviewChangeSetResponse
+	12, // 33: weir.v1.ChangeSetService.ApplyChangeSet:output_type -> weir.v1.ApplyChangeSetResponse
+	16, // 34: weir.v1.ChangeSetService.ListChangeSets:output_type -> weir.v1.ListChangeSetsResponse
+	18, // 35: weir.v1.ChangeSetService.GetChangeSet:output_type -> weir.v1.GetChangeSetResponse
+	20, // 36: weir.v1.ChangeSetService.CancelChangeSet:output_type -> weir.v1.CancelChangeSetResponse
+	22, // 37: weir.v1.ChangeSetService.ListDependencies:output_type -> weir.v1.ListDependenciesResponse
+	31, // [31:38] is the sub-list for method output_type
+	24, // [24:31] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_changeset_proto_init() }
@@ -1310,13 +1719,14 @@ func file_weir_v1_changeset_proto_init() {
 		return
 	}
 	file_weir_v1_pipeline_proto_init()
+	file_weir_v1_shadow_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_changeset_proto_rawDesc), len(file_weir_v1_changeset_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   18,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

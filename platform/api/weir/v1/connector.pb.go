@@ -225,6 +225,110 @@ func (x *ConnectorTrial) GetResult() string {
 	return ""
 }
 
+type DescribeSourceRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Connector     string                 `protobuf:"bytes,2,opt,name=connector,proto3" json:"connector,omitempty"`
+	OptionsJson   string                 `protobuf:"bytes,3,opt,name=options_json,json=optionsJson,proto3" json:"options_json,omitempty"` // The options of the source, as in a pipeline file.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeSourceRequest) Reset() {
+	*x = DescribeSourceRequest{}
+	mi := &file_weir_v1_connector_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeSourceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeSourceRequest) ProtoMessage() {}
+
+func (x *DescribeSourceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_connector_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeSourceRequest.ProtoReflect.Descriptor instead.
+func (*DescribeSourceRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_connector_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *DescribeSourceRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *DescribeSourceRequest) GetConnector() string {
+	if x != nil {
+		return x.Connector
+	}
+	return ""
+}
+
+func (x *DescribeSourceRequest) GetOptionsJson() string {
+	if x != nil {
+		return x.OptionsJson
+	}
+	return ""
+}
+
+type DescribeSourceResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	SchemaJson    string                 `protobuf:"bytes,1,opt,name=schema_json,json=schemaJson,proto3" json:"schema_json,omitempty"` // An entry of the project's file of schemas.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeSourceResponse) Reset() {
+	*x = DescribeSourceResponse{}
+	mi := &file_weir_v1_connector_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeSourceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeSourceResponse) ProtoMessage() {}
+
+func (x *DescribeSourceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_connector_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeSourceResponse.ProtoReflect.Descriptor instead.
+func (*DescribeSourceResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_connector_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *DescribeSourceResponse) GetSchemaJson() string {
+	if x != nil {
+		return x.SchemaJson
+	}
+	return ""
+}
+
 var File_weir_v1_connector_proto protoreflect.FileDescriptor
 
 const file_weir_v1_connector_proto_rawDesc = "" +
@@ -245,9 +349,17 @@ const file_weir_v1_connector_proto_rawDesc = "" +
 	"\x04hint\x18\b \x01(\tR\x04hint\x12\x16\n" +
 	"\x06target\x18\t \x01(\tR\x06target\x12\x16\n" +
 	"\x06result\x18\n" +
-	" \x01(\tR\x06resultJ\x04\b\x04\x10\x05J\x04\b\x05\x10\x06R\x02atR\x03saw2b\n" +
+	" \x01(\tR\x06resultJ\x04\b\x04\x10\x05J\x04\b\x05\x10\x06R\x02atR\x03saw\"v\n" +
+	"\x15DescribeSourceRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1c\n" +
+	"\tconnector\x18\x02 \x01(\tR\tconnector\x12!\n" +
+	"\foptions_json\x18\x03 \x01(\tR\voptionsJson\"9\n" +
+	"\x16DescribeSourceResponse\x12\x1f\n" +
+	"\vschema_json\x18\x01 \x01(\tR\n" +
+	"schemaJson2\xb5\x01\n" +
 	"\x10ConnectorService\x12N\n" +
-	"\rTryConnectors\x12\x1d.weir.v1.TryConnectorsRequest\x1a\x1e.weir.v1.TryConnectorsResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
+	"\rTryConnectors\x12\x1d.weir.v1.TryConnectorsRequest\x1a\x1e.weir.v1.TryConnectorsResponse\x12Q\n" +
+	"\x0eDescribeSource\x12\x1e.weir.v1.DescribeSourceRequest\x1a\x1f.weir.v1.DescribeSourceResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 
 var (
 	file_weir_v1_connector_proto_rawDescOnce sync.Once
@@ -261,20 +373,24 @@ func file_weir_v1_connector_proto_rawDescGZIP() []byte {
 	return file_weir_v1_connector_proto_rawDescData
 }
 
-var file_weir_v1_connector_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_weir_v1_connector_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_weir_v1_connector_proto_goTypes = []any{
-	(*TryConnectorsRequest)(nil),  // 0: weir.v1.TryConnectorsRequest
-	(*TryConnectorsResponse)(nil), // 1: weir.v1.TryConnectorsResponse
-	(*ConnectorTrial)(nil),        // 2: weir.v1.ConnectorTrial
-	(*Problem)(nil),               // 3: weir.v1.Problem
+	(*TryConnectorsRequest)(nil),   // 0: weir.v1.TryConnectorsRequest
+	(*TryConnectorsResponse)(nil),  // 1: weir.v1.TryConnectorsResponse
+	(*ConnectorTrial)(nil),         // 2: weir.v1.ConnectorTrial
+	(*DescribeSourceRequest)(nil),  // 3: weir.v1.DescribeSourceRequest
+	(*DescribeSourceResponse)(nil), // 4: weir.v1.DescribeSourceResponse
+	(*Problem)(nil),                // 5: weir.v1.Problem
 }
 var file_weir_v1_connector_proto_depIdxs = []int32{
-	3, // 0: weir.v1.TryConnectorsResponse.problems:type_name -> weir.v1.Problem
+	5, // 0: weir.v1.TryConnectorsResponse.problems:type_name -> weir.v1.Problem
 	2, // 1: weir.v1.TryConnectorsResponse.trials:type_name -> weir.v1.ConnectorTrial
 	0, // 2: weir.v1.ConnectorService.TryConnectors:input_type -> weir.v1.TryConnectorsRequest
-	1, // 3: weir.v1.ConnectorService.TryConnectors:output_type -> weir.v1.TryConnectorsResponse
-	3, // [3:4] is the sub-list for method output_type
-	2, // [2:3] is the sub-list for method input_type
+	3, // 3: weir.v1.ConnectorService.DescribeSource:input_type -> weir.v1.DescribeSourceRequest
+	1, // 4: weir.v1.ConnectorService.TryConnectors:output_type -> weir.v1.TryConnectorsResponse
+	4, // 5: weir.v1.ConnectorService.DescribeSource:output_type -> weir.v1.DescribeSourceResponse
+	4, // [4:6] is the sub-list for method output_type
+	2, // [2:4] is the sub-list for method input_type
 	2, // [2:2] is the sub-list for extension type_name
 	2, // [2:2] is the sub-list for extension extendee
 	0, // [0:2] is the sub-list for field type_name
@@ -292,7 +408,7 @@ func file_weir_v1_connector_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_connector_proto_rawDesc), len(file_weir_v1_connector_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -3485,8 +3485,10 @@ type RollbackPipelineRequest struct {
 	Revision          uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // 0: the latest earlier revision that was not rolled back.
 	AllowDroppedState bool                   `protobuf:"varint,4,opt,name=allow_dropped_state,json=allowDroppedState,proto3" json:"allow_dropped_state,omitempty"`
 	Cascade           bool                   `protobuf:"varint,5,opt,name=cascade,proto3" json:"cascade,omitempty"` // As in ApplyPipelineRequest.
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// As in ApplyPipelineRequest. Without it, a backfill starts only if the results require one, and it loses nothing.
+	Backfill      bool `protobuf:"varint,6,opt,name=backfill,proto3" json:"backfill,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RollbackPipelineRequest) Reset() {
@@ -3554,9 +3556,16 @@ func (x *RollbackPipelineRequest) GetCascade() bool {
 	return false
 }
 
+func (x *RollbackPipelineRequest) GetBackfill() bool {
+	if x != nil {
+		return x.Backfill
+	}
+	return false
+}
+
 type RollbackPipelineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pipeline      *Pipeline              `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	Pipeline      *Pipeline              `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`    // With a backfill, the pipeline that is going to replace the named one.
 	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`   // The revision that was reapplied.
 	Unchanged     bool                   `protobuf:"varint,3,opt,name=unchanged,proto3" json:"unchanged,omitempty"` // The pipeline already matched that revision.
 	Diff          *DiffPipelineResponse  `protobuf:"bytes,4,opt,name=diff,proto3" json:"diff,omitempty"`
@@ -5201,13 +5210,14 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x04file\x18\v \x01(\tR\x04file\x12\x16\n" +
 	"\x06canary\x18\f \x01(\rR\x06canary\x12\x1f\n" +
 	"\vrollback_to\x18\r \x01(\x04R\n" +
-	"rollbackToJ\x04\b\b\x10\tR\x05again\"\xb1\x01\n" +
+	"rollbackToJ\x04\b\b\x10\tR\x05again\"\xcd\x01\n" +
 	"\x17RollbackPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12.\n" +
 	"\x13allow_dropped_state\x18\x04 \x01(\bR\x11allowDroppedState\x12\x18\n" +
-	"\acascade\x18\x05 \x01(\bR\acascade\"\xe4\x01\n" +
+	"\acascade\x18\x05 \x01(\bR\acascade\x12\x1a\n" +
+	"\bbackfill\x18\x06 \x01(\bR\bbackfill\"\xe4\x01\n" +
 	"\x18RollbackPipelineResponse\x12-\n" +
 	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1c\n" +

@@ -1085,7 +1085,7 @@ func (x *DeleteTopicRequest) GetName() string {
 
 type DeleteTopicResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Warnings      []string               `protobuf:"bytes,1,rep,name=warnings,proto3" json:"warnings,omitempty"` // About streams that were kept because this cluster does not own them.
+	Warnings      []string               `protobuf:"bytes,1,rep,name=warnings,proto3" json:"warnings,omitempty"` // About objects that still use the topic, and streams that this cluster does not own.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

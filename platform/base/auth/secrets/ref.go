@@ -59,3 +59,12 @@ func replace(text string, with func(ref string) (string, error)) (string, error)
 		text = after
 	}
 }
+
+// Names returns the secrets that a file or a graph refers to, up to its first invalid reference.
+func Names(text string) (names []string) {
+	_, _ = replace(text, func(ref string) (string, error) {
+		names = append(names, ref[strings.IndexByte(ref, '/')+1:])
+		return "", nil
+	})
+	return names
+}

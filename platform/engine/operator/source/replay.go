@@ -16,7 +16,7 @@ const (
 )
 
 // Replay emits the records of held sources up to their bounds, in the caller's goroutine. The sources must have been
-// created with Deps.Replayed.
+// created with Deps.Replayed. A source that is not held emits its backlog.
 //
 // Replay merges the splits by record time, and forms batches that depend only on the records, not on how the connector
 // has fetched them. Two replays of the same records therefore emit the same batches and watermarks in the same order.
@@ -149,7 +149,7 @@ func (c *cursor) fill() error {
 // read waits for the next fetch of the split.
 func (c *cursor) read() (fetched, bool) {
 	out := c.o.splits[c.split].next(c.o.life)
-	out.last = out.last || out.Drained && c.o.config.Hold != ""
+	out.last = out.last || out.Drained && (!c.o.held() || c.o.config.Hold != "")
 	return out, true
 }
 

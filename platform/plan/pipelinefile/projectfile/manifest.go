@@ -30,6 +30,7 @@ type Manifest struct {
 	// Files are paths or glob patterns, relative to the manifest.
 	Files        []string               `yaml:"files"`
 	Topics       map[string]Topic       `yaml:"topics"`
+	Schedules    map[string]Schedule    `yaml:"schedules"`
 	Secrets      []string               `yaml:"secrets"`
 	Variables    map[string]Variable    `yaml:"variables"`
 	Environments map[string]Environment `yaml:"environments"`
@@ -42,10 +43,29 @@ type Topic struct {
 	MaxBytes   Bytes  `yaml:"max_bytes"`
 }
 
+// Schedule starts a workflow at each time of a cron expression.
+type Schedule struct {
+	Workflow string `yaml:"workflow"`
+	Cron     string `yaml:"cron"`
+	TimeZone string `yaml:"time_zone"`
+	JSON     Value  `yaml:"json"`
+}
+
+// Value is the JSON form of a YAML value, or empty.
+type Value string
+
+// UnmarshalYAML implements yaml.Unmarshaler.
+func (v *Value) UnmarshalYAML(n *yaml.Node) error {
+	text, err := appendJSON(nil, n, 0)
+	*v = Value(text)
+	return err
+}
+
 // Environment overrides parts of a manifest for one deployment.
 type Environment struct {
 	Namespace string              `yaml:"namespace"`
 	Topics    map[string]Topic    `yaml:"topics"`
+	Schedules map[string]Schedule `yaml:"schedules"`
 	Variables map[string]Variable `yaml:"variables"`
 }
 
@@ -128,13 +148,18 @@ func (m *Manifest) Select(name string) (Environment, error) {
 	if !ok && name != "" {
 		return own, fmt.Errorf("environment %q is not defined; %s", name, nearest.Suggest(name, slices.Sorted(maps.Keys(m.Environments))))
 	}
-	out := Environment{Namespace: own.Namespace, Topics: map[string]Topic{}, Variables: map[string]Variable{}}
+	out := Environment{Namespace: own.Namespace, Topics: map[string]Topic{}, Schedules: map[string]Schedule{}, Variables: map[string]Variable{}}
 	maps.Copy(out.Variables, m.Variables)
 	maps.Copy(out.Variables, own.Variables)
 	maps.Copy(out.Topics, m.Topics)
 	for topic, t := range own.Topics {
 		base := m.Topics[topic]
 		out.Topics[topic] = Topic{cmp.Or(t.Partitions, base.Partitions), cmp.Or(t.MaxAge, base.MaxAge), cmp.Or(t.MaxBytes, base.MaxBytes)}
+	}
+	maps.Copy(out.Schedules, m.Schedules)
+	for schedule, s := range own.Schedules {
+		base := m.Schedules[schedule]
+		out.Schedules[schedule] = Schedule{cmp.Or(s.Workflow, base.Workflow), cmp.Or(s.Cron, base.Cron), cmp.Or(s.TimeZone, base.TimeZone), cmp.Or(s.JSON, base.JSON)}
 	}
 	return out, nil
 }

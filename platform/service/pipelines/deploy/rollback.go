@@ -14,7 +14,7 @@ import (
 )
 
 // Rollback applies an earlier revision with its original modules. State is carried over as in an
-// apply.
+// apply, and results that would not equal their query are backfilled.
 func (s *Service) Rollback(ctx context.Context, r *weirv1.RollbackPipelineRequest) (*weirv1.RollbackPipelineResponse, error) {
 	for {
 		out, err := s.rollback(ctx, r)
@@ -44,12 +44,9 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 	if err != nil {
 		return nil, fmt.Errorf("cannot roll back pipeline %s to revision %d: %w", old.Name, to.Number(), err)
 	}
-	if err := s.checkPendingRows(ctx, c.plan); err != nil {
-		return nil, err
-	}
-	d, err := s.decideUpdate(ctx, c, backfillChoice{})
+	d, err := s.decideRollback(ctx, c, r)
 	if err != nil {
-		if hint, ok := problem.HintOf(err); ok { // it was written for apply
+		if hint, ok := problem.HintOf(err); ok { // it can refer to the file
 			err = problem.Hint(err, "%s (to get the file, run weir pipeline revisions %s --file %d > FILE)", hint, old.Name, to.Number())
 		}
 		return nil, err
@@ -64,6 +61,35 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 		return nil, err
 	}
 	return &weirv1.RollbackPipelineResponse{Pipeline: now, Revision: to.Number(), Unchanged: result.Unchanged, Diff: d.changes, Warnings: pipelines.Problems(d.warnings)}, nil
+}
+
+// decideRollback prefers an update in place. It chooses a backfill by itself only if that loses nothing.
+func (s *Service) decideRollback(ctx context.Context, c *comparison, r *weirv1.RollbackPipelineRequest) (*decision, error) {
+	if err := s.checkPendingRows(ctx, c.plan); err != nil {
+		return nil, err
+	}
+	if !r.GetBackfill() {
+		if d, err := s.decideUpdate(ctx, c, backfillChoice{}); !isRefusal(err) || r.GetAllowDroppedState() || len(c.rebuilt()) == 0 {
+			return d, err
+		}
+	}
+	ctx = WithModuleVersions(ctx, pipelines.ModuleVersions(s.Catalog(), c.namespace, c.retained.Modules))
+	definition, err := s.resolve(ctx, c.namespace, c.script, "", replanning{replan: true, backfill: true})
+	if err != nil {
+		return nil, err
+	}
+	definition.pending = c.pending
+	if c, err = s.planAndCompare(ctx, definition, planOptions{acceptsLoss: r.GetAllowDroppedState()}); err != nil {
+		return nil, err
+	}
+	d, err := s.decide(ctx, c, &weirv1.ApplyPipelineRequest{Backfill: true, AllowDroppedState: r.GetAllowDroppedState(), Cascade: r.GetCascade()})
+	if err != nil || r.GetBackfill() {
+		return d, err
+	}
+	if losses := s.backfillLosses(ctx, d); len(losses) > 0 {
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot roll back pipeline %s: its results require a backfill, but %s", c.name(), losses[0]), "add --backfill to accept this")
+	}
+	return d, nil
 }
 
 // earlier finds the revision to roll back to. 0 selects the last one before the current revision that was not itself rolled back.

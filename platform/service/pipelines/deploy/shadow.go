@@ -25,9 +25,48 @@ type ShadowPlan struct {
 	Graph *jobgraph.Graph
 	// Backfill means that the graph starts without state, and reads the history of its sources first.
 	Backfill bool
+	// Rewritten names the sinks whose earlier rows the backfill corrects or replaces.
+	Rewritten []string
+	// Partial is set if the backfill uses the remaining records of an incomplete history.
+	Partial bool
 	// Discarded are the operators whose state in the savepoint must not be restored.
 	Discarded []string
 	Notes     []string
+}
+
+// Recomputation returns the plan that computes the views, keyed sinks and changelog sinks of a graph from history.
+func Recomputation(g *jobgraph.Graph) *ShadowPlan {
+	plan := &ShadowPlan{Graph: g, Backfill: true}
+	for _, r := range resultsOf(g) {
+		if r.maintained && r.Kind != view.Kind {
+			plan.Rewritten = append(plan.Rewritten, r.name)
+		}
+	}
+	return plan
+}
+
+// Recomputation returns the plan that computes the results of a change from history.
+func (c *Change) Recomputation() *ShadowPlan {
+	plan := Recomputation(c.decision.Graph)
+	if b := c.decision.backfill; b != nil {
+		plan.Partial = !b.Complete
+		for _, o := range b.outcomes {
+			if b.Topics[o.ID] != "" && !o.maintained {
+				plan.Rewritten = append(plan.Rewritten, o.name)
+			}
+		}
+	}
+	return plan
+}
+
+// PreviewStep is a pipeline whose stored rows a change set can change.
+type PreviewStep struct {
+	Name string
+	// Pipeline is nil if the change set creates it.
+	Pipeline *catalog.Pipeline
+	Plan     *ShadowPlan
+	// Empty contains the keys of the topics that do not exist yet.
+	Empty []string
 }
 
 // PlanShadow plans the file of a shadow run to continue from a savepoint. Without a savepoint, it only validates the file.
@@ -62,7 +101,7 @@ func (s *Service) PlanShadow(ctx context.Context, r *weirv1.StartShadowRunReques
 		return nil, err
 	}
 	if lost := c.withoutState(); r.GetBackfill() || lost != "" && !r.GetAllowDroppedState() {
-		return s.planShadowBackfill(ctx, c, lost)
+		return s.planShadowBackfill(ctx, c, lost, r.GetBackfill())
 	}
 	if c, err = s.discardState(ctx, c); err != nil {
 		return nil, err
@@ -108,7 +147,7 @@ func (c *comparison) withoutState() string {
 	return ""
 }
 
-func (s *Service) planShadowBackfill(ctx context.Context, c *comparison, lost string) (*ShadowPlan, error) {
+func (s *Service) planShadowBackfill(ctx context.Context, c *comparison, lost string, explicit bool) (*ShadowPlan, error) {
 	why, hint := "", "omit --backfill"
 	if lost != "" {
 		why, hint = fmt.Sprintf(", because %s cannot use the existing state", lost), "use --allow-dropped-state to start with empty state"
@@ -124,7 +163,14 @@ func (s *Service) planShadowBackfill(ctx context.Context, c *comparison, lost st
 	if err != nil {
 		return nil, err
 	}
-	return &ShadowPlan{Graph: p.Graph, Backfill: true, Notes: []string{"the state of the new version is recomputed from the history of its sources" + why}}, nil
+	plan := Recomputation(p.Graph)
+	plan.Notes = []string{"the new version is recomputed from the history of its sources" + why + ", so all stored rows are compared"}
+	for _, o := range c.outcomes {
+		if explicit && o.topic() != "" && !o.maintained {
+			plan.Rewritten = append(plan.Rewritten, o.name)
+		}
+	}
+	return plan, nil
 }
 
 // checkSavedHistory returns an error if a source no longer has all records up to the positions in the savepoint.

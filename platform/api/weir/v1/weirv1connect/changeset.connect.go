@@ -36,6 +36,9 @@ const (
 	// ChangeSetServicePlanChangeSetProcedure is the fully-qualified name of the ChangeSetService's
 	// PlanChangeSet RPC.
 	ChangeSetServicePlanChangeSetProcedure = "/weir.v1.ChangeSetService/PlanChangeSet"
+	// ChangeSetServicePreviewChangeSetProcedure is the fully-qualified name of the ChangeSetService's
+	// PreviewChangeSet RPC.
+	ChangeSetServicePreviewChangeSetProcedure = "/weir.v1.ChangeSetService/PreviewChangeSet"
 	// ChangeSetServiceApplyChangeSetProcedure is the fully-qualified name of the ChangeSetService's
 	// ApplyChangeSet RPC.
 	ChangeSetServiceApplyChangeSetProcedure = "/weir.v1.ChangeSetService/ApplyChangeSet"
@@ -48,12 +51,18 @@ const (
 	// ChangeSetServiceCancelChangeSetProcedure is the fully-qualified name of the ChangeSetService's
 	// CancelChangeSet RPC.
 	ChangeSetServiceCancelChangeSetProcedure = "/weir.v1.ChangeSetService/CancelChangeSet"
+	// ChangeSetServiceListDependenciesProcedure is the fully-qualified name of the ChangeSetService's
+	// ListDependencies RPC.
+	ChangeSetServiceListDependenciesProcedure = "/weir.v1.ChangeSetService/ListDependencies"
 )
 
 // ChangeSetServiceClient is a client for the weir.v1.ChangeSetService service.
 type ChangeSetServiceClient interface {
 	// PlanChangeSet reports what a deployment would do to each object. It changes nothing.
 	PlanChangeSet(context.Context, *connect.Request[v1.PlanChangeSetRequest]) (*connect.Response[v1.PlanChangeSetResponse], error)
+	// PreviewChangeSet computes the results that a deployment would rebuild, and compares them with the stored rows. It deploys
+	// nothing. The project's modules must have been pushed.
+	PreviewChangeSet(context.Context, *connect.Request[v1.PreviewChangeSetRequest]) (*connect.Response[v1.PreviewChangeSetResponse], error)
 	// ApplyChangeSet starts a planned deployment, which continues without the client. GetChangeSet reports its progress.
 	ApplyChangeSet(context.Context, *connect.Request[v1.ApplyChangeSetRequest]) (*connect.Response[v1.ApplyChangeSetResponse], error)
 	// ListChangeSets lists the retained change sets, newest first, without their plans.
@@ -61,6 +70,8 @@ type ChangeSetServiceClient interface {
 	GetChangeSet(context.Context, *connect.Request[v1.GetChangeSetRequest]) (*connect.Response[v1.GetChangeSetResponse], error)
 	// CancelChangeSet discards a change set that has not switched yet.
 	CancelChangeSet(context.Context, *connect.Request[v1.CancelChangeSetRequest]) (*connect.Response[v1.CancelChangeSetResponse], error)
+	// ListDependencies returns the dependency graph of a namespace.
+	ListDependencies(context.Context, *connect.Request[v1.ListDependenciesRequest]) (*connect.Response[v1.ListDependenciesResponse], error)
 }
 
 // NewChangeSetServiceClient constructs a client for the weir.v1.ChangeSetService service. By
@@ -78,6 +89,12 @@ func NewChangeSetServiceClient(httpClient connect.HTTPClient, baseURL string, op
 			httpClient,
 			baseURL+ChangeSetServicePlanChangeSetProcedure,
 			connect.WithSchema(changeSetServiceMethods.ByName("PlanChangeSet")),
+			connect.WithClientOptions(opts...),
+		),
+		previewChangeSet: connect.NewClient[v1.PreviewChangeSetRequest, v1.PreviewChangeSetResponse](
+			httpClient,
+			baseURL+ChangeSetServicePreviewChangeSetProcedure,
+			connect.WithSchema(changeSetServiceMethods.ByName("PreviewChangeSet")),
 			connect.WithClientOptions(opts...),
 		),
 		applyChangeSet: connect.NewClient[v1.ApplyChangeSetRequest, v1.ApplyChangeSetResponse](
@@ -106,21 +123,35 @@ func NewChangeSetServiceClient(httpClient connect.HTTPClient, baseURL string, op
 			connect.WithSchema(changeSetServiceMethods.ByName("CancelChangeSet")),
 			connect.WithClientOptions(opts...),
 		),
+		listDependencies: connect.NewClient[v1.ListDependenciesRequest, v1.ListDependenciesResponse](
+			httpClient,
+			baseURL+ChangeSetServiceListDependenciesProcedure,
+			connect.WithSchema(changeSetServiceMethods.ByName("ListDependencies")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // changeSetServiceClient implements ChangeSetServiceClient.
 type changeSetServiceClient struct {
-	planChangeSet   *connect.Client[v1.PlanChangeSetRequest, v1.PlanChangeSetResponse]
-	applyChangeSet  *connect.Client[v1.ApplyChangeSetRequest, v1.ApplyChangeSetResponse]
-	listChangeSets  *connect.Client[v1.ListChangeSetsRequest, v1.ListChangeSetsResponse]
-	getChangeSet    *connect.Client[v1.GetChangeSetRequest, v1.GetChangeSetResponse]
-	cancelChangeSet *connect.Client[v1.CancelChangeSetRequest, v1.CancelChangeSetResponse]
+	planChangeSet    *connect.Client[v1.PlanChangeSetRequest, v1.PlanChangeSetResponse]
+	previewChangeSet *connect.Client[v1.PreviewChangeSetRequest, v1.PreviewChangeSetResponse]
+	applyChangeSet   *connect.Client[v1.ApplyChangeSetRequest, v1.ApplyChangeSetResponse]
+	listChangeSets   *connect.Client[v1.ListChangeSetsRequest, v1.ListChangeSetsResponse]
+	getChangeSet     *connect.Client[v1.GetChangeSetRequest, v1.GetChangeSetResponse]
+	cancelChangeSet  *connect.Client[v1.CancelChangeSetRequest, v1.CancelChangeSetResponse]
+	listDependencies *connect.Client[v1.ListDependenciesRequest, v1.ListDependenciesResponse]
 }
 
 // PlanChangeSet calls weir.v1.ChangeSetService.PlanChangeSet.
 func (c *changeSetServiceClient) PlanChangeSet(ctx context.Context, req *connect.Request[v1.PlanChangeSetRequest]) (*connect.Response[v1.PlanChangeSetResponse], error) {
 	return c.planChangeSet.CallUnary(ctx, req)
+}
+
+// PreviewChangeSet calls weir.v1.ChangeSetService.PreviewChangeSet.
+func (c *changeSetServiceClient) PreviewChangeSet(ctx context.Context, req *connect.Request[v1.PreviewChangeSetRequest]) (*connect.Response[v1.PreviewChangeSetResponse], error) {
+	return c.previewChangeSet.CallUnary(ctx, req)
 }
 
 // ApplyChangeSet calls weir.v1.ChangeSetService.ApplyChangeSet.
@@ -143,10 +174,18 @@ func (c *changeSetServiceClient) CancelChangeSet(ctx context.Context, req *conne
 	return c.cancelChangeSet.CallUnary(ctx, req)
 }
 
+// ListDependencies calls weir.v1.ChangeSetService.ListDependencies.
+func (c *changeSetServiceClient) ListDependencies(ctx context.Context, req *connect.Request[v1.ListDependenciesRequest]) (*connect.Response[v1.ListDependenciesResponse], error) {
+	return c.listDependencies.CallUnary(ctx, req)
+}
+
 // ChangeSetServiceHandler is an implementation of the weir.v1.ChangeSetService service.
 type ChangeSetServiceHandler interface {
 	// PlanChangeSet reports what a deployment would do to each object. It changes nothing.
 	PlanChangeSet(context.Context, *connect.Request[v1.PlanChangeSetRequest]) (*connect.Response[v1.PlanChangeSetResponse], error)
+	// PreviewChangeSet computes the results that a deployment would rebuild, and compares them with the stored rows. It deploys
+	// nothing. The project's modules must have been pushed.
+	PreviewChangeSet(context.Context, *connect.Request[v1.PreviewChangeSetRequest]) (*connect.Response[v1.PreviewChangeSetResponse], error)
 	// ApplyChangeSet starts a planned deployment, which continues without the client. GetChangeSet reports its progress.
 	ApplyChangeSet(context.Context, *connect.Request[v1.ApplyChangeSetRequest]) (*connect.Response[v1.ApplyChangeSetResponse], error)
 	// ListChangeSets lists the retained change sets, newest first, without their plans.
@@ -154,6 +193,8 @@ type ChangeSetServiceHandler interface {
 	GetChangeSet(context.Context, *connect.Request[v1.GetChangeSetRequest]) (*connect.Response[v1.GetChangeSetResponse], error)
 	// CancelChangeSet discards a change set that has not switched yet.
 	CancelChangeSet(context.Context, *connect.Request[v1.CancelChangeSetRequest]) (*connect.Response[v1.CancelChangeSetResponse], error)
+	// ListDependencies returns the dependency graph of a namespace.
+	ListDependencies(context.Context, *connect.Request[v1.ListDependenciesRequest]) (*connect.Response[v1.ListDependenciesResponse], error)
 }
 
 // NewChangeSetServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -167,6 +208,12 @@ func NewChangeSetServiceHandler(svc ChangeSetServiceHandler, opts ...connect.Han
 		ChangeSetServicePlanChangeSetProcedure,
 		svc.PlanChangeSet,
 		connect.WithSchema(changeSetServiceMethods.ByName("PlanChangeSet")),
+		connect.WithHandlerOptions(opts...),
+	)
+	changeSetServicePreviewChangeSetHandler := connect.NewUnaryHandler(
+		ChangeSetServicePreviewChangeSetProcedure,
+		svc.PreviewChangeSet,
+		connect.WithSchema(changeSetServiceMethods.ByName("PreviewChangeSet")),
 		connect.WithHandlerOptions(opts...),
 	)
 	changeSetServiceApplyChangeSetHandler := connect.NewUnaryHandler(
@@ -195,10 +242,19 @@ func NewChangeSetServiceHandler(svc ChangeSetServiceHandler, opts ...connect.Han
 		connect.WithSchema(changeSetServiceMethods.ByName("CancelChangeSet")),
 		connect.WithHandlerOptions(opts...),
 	)
+	changeSetServiceListDependenciesHandler := connect.NewUnaryHandler(
+		ChangeSetServiceListDependenciesProcedure,
+		svc.ListDependencies,
+		connect.WithSchema(changeSetServiceMethods.ByName("ListDependencies")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/weir.v1.ChangeSetService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case ChangeSetServicePlanChangeSetProcedure:
 			changeSetServicePlanChangeSetHandler.ServeHTTP(w, r)
+		case ChangeSetServicePreviewChangeSetProcedure:
+			changeSetServicePreviewChangeSetHandler.ServeHTTP(w, r)
 		case ChangeSetServiceApplyChangeSetProcedure:
 			changeSetServiceApplyChangeSetHandler.ServeHTTP(w, r)
 		case ChangeSetServiceListChangeSetsProcedure:
@@ -207,6 +263,8 @@ func NewChangeSetServiceHandler(svc ChangeSetServiceHandler, opts ...connect.Han
 			changeSetServiceGetChangeSetHandler.ServeHTTP(w, r)
 		case ChangeSetServiceCancelChangeSetProcedure:
 			changeSetServiceCancelChangeSetHandler.ServeHTTP(w, r)
+		case ChangeSetServiceListDependenciesProcedure:
+			changeSetServiceListDependenciesHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -218,6 +276,10 @@ type UnimplementedChangeSetServiceHandler struct{}
 
 func (UnimplementedChangeSetServiceHandler) PlanChangeSet(context.Context, *connect.Request[v1.PlanChangeSetRequest]) (*connect.Response[v1.PlanChangeSetResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ChangeSetService.PlanChangeSet is not implemented"))
+}
+
+func (UnimplementedChangeSetServiceHandler) PreviewChangeSet(context.Context, *connect.Request[v1.PreviewChangeSetRequest]) (*connect.Response[v1.PreviewChangeSetResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ChangeSetService.PreviewChangeSet is not implemented"))
 }
 
 func (UnimplementedChangeSetServiceHandler) ApplyChangeSet(context.Context, *connect.Request[v1.ApplyChangeSetRequest]) (*connect.Response[v1.ApplyChangeSetResponse], error) {
@@ -234,4 +296,8 @@ func (UnimplementedChangeSetServiceHandler) GetChangeSet(context.Context, *conne
 
 func (UnimplementedChangeSetServiceHandler) CancelChangeSet(context.Context, *connect.Request[v1.CancelChangeSetRequest]) (*connect.Response[v1.CancelChangeSetResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ChangeSetService.CancelChangeSet is not implemented"))
+}
+
+func (UnimplementedChangeSetServiceHandler) ListDependencies(context.Context, *connect.Request[v1.ListDependenciesRequest]) (*connect.Response[v1.ListDependenciesResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ChangeSetService.ListDependencies is not implemented"))
 }

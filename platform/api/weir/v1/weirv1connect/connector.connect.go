@@ -36,6 +36,9 @@ const (
 	// ConnectorServiceTryConnectorsProcedure is the fully-qualified name of the ConnectorService's
 	// TryConnectors RPC.
 	ConnectorServiceTryConnectorsProcedure = "/weir.v1.ConnectorService/TryConnectors"
+	// ConnectorServiceDescribeSourceProcedure is the fully-qualified name of the ConnectorService's
+	// DescribeSource RPC.
+	ConnectorServiceDescribeSourceProcedure = "/weir.v1.ConnectorService/DescribeSource"
 )
 
 // ConnectorServiceClient is a client for the weir.v1.ConnectorService service.
@@ -43,6 +46,8 @@ type ConnectorServiceClient interface {
 	// TryConnectors connects from the server to every source, lookup table and sink in a file. It reads a few records,
 	// writes nothing, and reports the results.
 	TryConnectors(context.Context, *connect.Request[v1.TryConnectorsRequest]) (*connect.Response[v1.TryConnectorsResponse], error)
+	// DescribeSource returns the schema that a table without declared columns would have, for the offline tests of a project.
+	DescribeSource(context.Context, *connect.Request[v1.DescribeSourceRequest]) (*connect.Response[v1.DescribeSourceResponse], error)
 }
 
 // NewConnectorServiceClient constructs a client for the weir.v1.ConnectorService service. By
@@ -62,12 +67,19 @@ func NewConnectorServiceClient(httpClient connect.HTTPClient, baseURL string, op
 			connect.WithSchema(connectorServiceMethods.ByName("TryConnectors")),
 			connect.WithClientOptions(opts...),
 		),
+		describeSource: connect.NewClient[v1.DescribeSourceRequest, v1.DescribeSourceResponse](
+			httpClient,
+			baseURL+ConnectorServiceDescribeSourceProcedure,
+			connect.WithSchema(connectorServiceMethods.ByName("DescribeSource")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // connectorServiceClient implements ConnectorServiceClient.
 type connectorServiceClient struct {
-	tryConnectors *connect.Client[v1.TryConnectorsRequest, v1.TryConnectorsResponse]
+	tryConnectors  *connect.Client[v1.TryConnectorsRequest, v1.TryConnectorsResponse]
+	describeSource *connect.Client[v1.DescribeSourceRequest, v1.DescribeSourceResponse]
 }
 
 // TryConnectors calls weir.v1.ConnectorService.TryConnectors.
@@ -75,11 +87,18 @@ func (c *connectorServiceClient) TryConnectors(ctx context.Context, req *connect
 	return c.tryConnectors.CallUnary(ctx, req)
 }
 
+// DescribeSource calls weir.v1.ConnectorService.DescribeSource.
+func (c *connectorServiceClient) DescribeSource(ctx context.Context, req *connect.Request[v1.DescribeSourceRequest]) (*connect.Response[v1.DescribeSourceResponse], error) {
+	return c.describeSource.CallUnary(ctx, req)
+}
+
 // ConnectorServiceHandler is an implementation of the weir.v1.ConnectorService service.
 type ConnectorServiceHandler interface {
 	// TryConnectors connects from the server to every source, lookup table and sink in a file. It reads a few records,
 	// writes nothing, and reports the results.
 	TryConnectors(context.Context, *connect.Request[v1.TryConnectorsRequest]) (*connect.Response[v1.TryConnectorsResponse], error)
+	// DescribeSource returns the schema that a table without declared columns would have, for the offline tests of a project.
+	DescribeSource(context.Context, *connect.Request[v1.DescribeSourceRequest]) (*connect.Response[v1.DescribeSourceResponse], error)
 }
 
 // NewConnectorServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -95,10 +114,18 @@ func NewConnectorServiceHandler(svc ConnectorServiceHandler, opts ...connect.Han
 		connect.WithSchema(connectorServiceMethods.ByName("TryConnectors")),
 		connect.WithHandlerOptions(opts...),
 	)
+	connectorServiceDescribeSourceHandler := connect.NewUnaryHandler(
+		ConnectorServiceDescribeSourceProcedure,
+		svc.DescribeSource,
+		connect.WithSchema(connectorServiceMethods.ByName("DescribeSource")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/weir.v1.ConnectorService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case ConnectorServiceTryConnectorsProcedure:
 			connectorServiceTryConnectorsHandler.ServeHTTP(w, r)
+		case ConnectorServiceDescribeSourceProcedure:
+			connectorServiceDescribeSourceHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -110,4 +137,8 @@ type UnimplementedConnectorServiceHandler struct{}
 
 func (UnimplementedConnectorServiceHandler) TryConnectors(context.Context, *connect.Request[v1.TryConnectorsRequest]) (*connect.Response[v1.TryConnectorsResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ConnectorService.TryConnectors is not implemented"))
+}
+
+func (UnimplementedConnectorServiceHandler) DescribeSource(context.Context, *connect.Request[v1.DescribeSourceRequest]) (*connect.Response[v1.DescribeSourceResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ConnectorService.DescribeSource is not implemented"))
 }

@@ -27,6 +27,9 @@ func TestRunsSurviveAKillAtEveryStep(t *testing.T) {
 		c.Typename = functions.TextTypename
 		return control("a", string(functions.EncodeWithValue(&c, []byte(text))))
 	}
+	daily := func(text string) stageInput {
+		return start(text, command{Schedule: true, Key: functions.ScheduleKeyPrefix + text, Cron: "@daily"})
+	}
 	keyed := func(key, text string) stageInput {
 		return control("a", string(functions.EncodeWithValue(&command{Signal: true, Key: key, Typename: "test/signal"}, []byte(text))))
 	}
@@ -61,6 +64,14 @@ func TestRunsSurviveAKillAtEveryStep(t *testing.T) {
 		"a schedule skips overlapping starts and merges missed ones": {
 			[]stageInput{start("signal", command{Cron: "0 9 * * *", TimeZone: "Asia/Tokyo"}), wait(day), wait(day), signal("a", "1"), wait(5 * day), signal("a", "2"), cancel},
 			[]string{"a: signal 1", "a: signal 2", "canceled 2"},
+		},
+		"a project replaces and removes its schedule without canceling a handler": {
+			[]stageInput{daily("say 1"), daily("say 1"), wait(day), daily("signal"), wait(day), start("", command{Schedule: true}), signal("a", "go"), wait(day)},
+			[]string{"a: say 1", "a: signal go", "completed 2 done"},
+		},
+		"a project does not change another schedule": {
+			[]stageInput{start("say 1", command{Key: "1", Cron: "@daily"}), daily("say no"), start("", command{Schedule: true}), wait(day), cancel},
+			[]string{"a: say 1", "canceled 1"},
 		},
 		"a handler that a message has started takes the ID": {
 			[]stageInput{commands("a", "signal"), start("say no", command{}), signal("a", "go")},

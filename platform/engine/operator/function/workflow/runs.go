@@ -79,6 +79,9 @@ func (a address) command(h *handler, envelope *message) error {
 		}
 		return a.receiveSignal(h, m)
 	}
+	if c.Schedule {
+		return a.setSchedule(c, m)
+	}
 	r, err := a.loadRun()
 	switch free := r == nil || c.Reuse && r.Ended() && c.Key != r.Key && !a.hasKey(c.Key); {
 	case err != nil || !free:

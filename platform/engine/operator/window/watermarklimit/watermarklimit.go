@@ -61,6 +61,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return nil
 }
 
+// Lift removes the limit, for the input that follows the bounds of a replay.
+func (o *Operator) Lift() { o.config = Config{Limit: element.MaxTime} }
+
 // Process forwards the batch.
 func (o *Operator) Process(_ int, b *batch.Batch) error { return o.Output.Emit(0, b) }
 

@@ -1,0 +1,178 @@
+package tables_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/platform/base/testseed"
+)
+
+// priceModel is a project in which a change of the lowest pipeline reaches two others.
+type priceModel struct {
+	least, limit, factor int
+	file                 string // of the lowest view
+}
+
+type sale struct{ city, net, minute int }
+
+func (m priceModel) write(t *testing.T, dir string) {
+	writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {sold: {}, out: {}}",
+		"schema.sql", fmt.Sprintf(`CREATE TABLE sales (city INT, net INT, at_time TIMESTAMP(3), WATERMARK FOR at_time AS at_time) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json');
+			CREATE TABLE sums (k INT, n INT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'out', 'format' = 'json');
+			CREATE VIEW counted AS SELECT * FROM sales WHERE net >= %d`, m.least),
+		m.file, "CREATE MATERIALIZED VIEW totals AS SELECT city AS k, SUM(net) AS n FROM counted GROUP BY city",
+		"sink.sql", "INSERT INTO sums SELECT city, SUM(net) FROM counted GROUP BY city",
+		"minutes.sql", `CREATE MATERIALIZED VIEW minutes AS SELECT CAST(MINUTE(window_start) AS INT) AS k, SUM(net) AS n
+			FROM TUMBLE(TABLE counted, DESCRIPTOR(at_time), INTERVAL '1' MINUTE) GROUP BY window_start, window_end`,
+		"large.sql", fmt.Sprintf("CREATE MATERIALIZED VIEW large AS SELECT k, n * %d AS n FROM totals WHERE n > %d", m.factor, m.limit),
+		"top.sql", "CREATE MATERIALIZED VIEW parity AS SELECT MOD(k, 2) AS k, MAX(n) AS n FROM large GROUP BY MOD(k, 2)")
+}
+
+// results returns the value of each key, by result. The window of the last sale stays open.
+func (m priceModel) results(sales []sale) map[string]map[int]int {
+	totals, minutes, large, parity := map[int]int{}, map[int]int{}, map[int]int{}, map[int]int{}
+	for _, s := range sales {
+		if s.net >= m.least {
+			totals[s.city] += s.net
+			minutes[s.minute] += s.net
+		}
+	}
+	delete(minutes, sales[len(sales)-1].minute)
+	for k, n := range totals {
+		if n > m.limit {
+			large[k], parity[k%2] = n*m.factor, max(parity[k%2], n*m.factor)
+		}
+	}
+	return map[string]map[int]int{"view totals": totals, "sink sums": totals, "view minutes": minutes, "view large": large, "view parity": parity}
+}
+
+func (u *user) awaitResults(results map[string]map[int]int) {
+	for name, rows := range results {
+		if view, ok := strings.CutPrefix(name, "view "); ok {
+			sum := 0
+			for k, n := range rows {
+				sum += (k + 1) * n
+			}
+			u.await("SELECT COALESCE(SUM((k + 1) * n), 0) AS n FROM "+view, fmt.Sprintf("n\n%d\n", sum))
+		}
+	}
+}
+
+// previewed returns the rows that a preview lists, as "result sign k n".
+func previewed(t *testing.T, output string) (rows []string) {
+	type difference struct {
+		Before []string `json:"production_rows"`
+		After  []string `json:"shadow_rows"`
+	}
+	var plan struct {
+		Objects []struct {
+			Preview struct {
+				State, Summary string
+				Outputs        []struct {
+					Name        string
+					Differences []difference
+				}
+			}
+		}
+	}
+	if err := json.NewDecoder(strings.NewReader(output)).Decode(&plan); err != nil {
+		t.Fatal(err, output)
+	}
+	for _, o := range plan.Objects {
+		if state := o.Preview.State; state == "failed" || state == "inconclusive" {
+			t.Error(o.Preview.Summary)
+		}
+		for _, result := range o.Preview.Outputs {
+			for _, d := range result.Differences {
+				for sign, listed := range map[string][]string{"-": d.Before, "+": d.After} {
+					for _, text := range listed {
+						var row struct{ K, N int }
+						if err := json.Unmarshal([]byte(text), &row); err != nil {
+							t.Fatal(err, text)
+						}
+						rows = append(rows, fmt.Sprint(result.Name, " ", sign, row.K, " ", row.N))
+					}
+				}
+			}
+		}
+	}
+	slices.Sort(rows)
+	return rows
+}
+
+func TestAPreviewListsExactlyTheRowsThatChange(t *testing.T) {
+	t.Parallel()
+	u, s := start(t, t.TempDir())
+	defer s.Close()
+	rng, dir := rand.New(rand.NewPCG(testseed.Next(t), 0)), t.TempDir()
+	u.weir("topic", "create", "sold", "--partitions", "1")
+	var sales []sale
+	var records []string
+	for i := range 30 {
+		sales = append(sales, sale{rng.IntN(8), 1 + rng.IntN(20), i / 4})
+		records = append(records, fmt.Sprintf(`{"city":%d,"net":%d,"at_time":"2026-01-01 00:%02d:30"}`, sales[i].city, sales[i].net, sales[i].minute))
+	}
+	u.publish(records...)
+	model := priceModel{least: 1, limit: 10, factor: 1, file: "a.sql"}
+	model.write(t, dir)
+	u.contains(u.weir("apply", dir), "applied")
+	for round := range testseed.Size(4, 40) {
+		before := model.results(sales)
+		u.awaitResults(before)
+		if round%2 == 0 || rng.IntN(2) == 0 {
+			model.least = 1 + (model.least+rng.IntN(10))%12
+		}
+		if round%2 == 1 {
+			model.limit, model.factor = rng.IntN(40), model.factor%3+1
+		}
+		if round%4 == 2 {
+			model.file = fmt.Sprint("a", round, ".sql")
+		}
+		model.write(t, dir)
+		var want []string
+		for name, after := range model.results(sales) {
+			for sign, pair := range map[string][2]map[int]int{"-": {before[name], after}, "+": {after, before[name]}} {
+				for k, n := range maps.All(pair[0]) {
+					if other, ok := pair[1][k]; !ok || other != n {
+						want = append(want, fmt.Sprint(name, " ", sign, k, " ", n))
+					}
+				}
+			}
+		}
+		slices.Sort(want)
+		if got := previewed(t, u.weir("diff", dir, "--preview", "-o", "json")); !slices.Equal(got, want) {
+			t.Fatalf("round %d, %+v:\ngot  %q\nwant %q", round, model, got, want)
+		}
+		u.awaitResults(before)
+		u.contains(u.weir("apply", dir), "applied")
+	}
+	u.contains(u.weir("savepoint", "list"), "no savepoints")
+}
+
+func TestAPreviewReadsNewSourcesAndNamesWhatItCannotCompute(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	write := func(topics, from string) {
+		writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {"+topics+"}", "a.sql", soldTable+`;
+			CREATE TABLE more (net INT) WITH ('connector' = 'topic', 'topic' = 'more', 'format' = 'json');
+			CREATE TABLE fresh (net INT) WITH ('connector' = 'topic', 'topic' = 'fresh', 'format' = 'json');
+			CREATE TABLE random (net INT) WITH ('connector' = 'datagen', 'number-of-rows' = '1');
+			CREATE MATERIALIZED VIEW total AS SELECT SUM(net) AS n FROM (SELECT net FROM sales`+from+")",
+			"b.sql", "CREATE MATERIALIZED VIEW twice AS SELECT n * 2 AS n FROM total")
+	}
+	u.weir("topic", "create", "more")
+	write("", "")
+	u.contains(u.weir("apply", dir), "applied")
+	u.wants("CREATE PIPELINE seed AS INSERT INTO more SELECT net FROM sales WHERE net = 10", "created")
+	u.await("SELECT * FROM more", "net\n10\n")
+	u.await("SELECT * FROM twice", "n\n220")
+	write("fresh: {}", " UNION ALL SELECT net FROM more UNION ALL SELECT net FROM fresh")
+	u.contains(u.weir("diff", dir, "--preview"), `deployed {"n":110}`, `new {"n":120}`, "= pipeline b: unchanged", `new {"n":240}`, "preview: different")
+	write("", " UNION ALL SELECT net FROM random")
+	u.contains(u.weir("diff", dir, "--preview"), "preview: failed", "uses the connector datagen", "it reads view total, which could not be previewed")
+}
