@@ -148,8 +148,8 @@ func psql(ctx context.Context, t *testing.T, s *process) {
 	host, port, _ := strings.Cut(s.PostgresAddress(), ":")
 	for _, c := range []struct{ ask, want string }{
 		{`SELECT "city", total::text FROM revenue WHERE city = 'Oslo'`, "Oslo|11765.00"},
-		{`\dt`, "public|large|table|ann\npublic|overall|table|ann\npublic|revenue|table|ann\npublic|sales|table|ann"},
-		{`\d revenue`, "city|text|||\ntotal|numeric|||\nn|bigint|||"},
+		{`\dt`, "public|sales|table|ann"},
+		{`\d revenue`, "city|text||not null|\ntotal|numeric|||\nn|bigint|||"},
 	} {
 		out, err := exec.CommandContext(ctx, program, "-h", host, "-p", port, "-U", "ann", "-XqtA", "-c", c.ask).Output()
 		if got := strings.TrimSpace(string(out)); err != nil || got != c.want {

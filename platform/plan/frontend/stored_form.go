@@ -23,7 +23,7 @@ func (s *Script) StoredForm(d *Definition, zone string, like func(syntax.Name) (
 		if _, set := v.Option(syntax.ZoneOption); !set && v.Query.Embedded != nil { // in Flink, the reader's zone applies
 			v.Options = append(v.Options, syntax.Option{Key: syntax.ZoneOption, Value: cmp.Or(zone, "UTC")})
 		}
-		return v.String(), nil
+		return v.String(), s.CheckStoredHints(o.Query)
 	case *syntax.CreateTable:
 		if o.Like != nil {
 			template, err := like(o.Like[len(o.Like)-1])
@@ -62,6 +62,18 @@ func CheckStoredOptions(kind string, options []syntax.Option) error {
 		return &syntax.Error{
 			Span: o.Span, Message: fmt.Sprintf("option '%s' is a secret and cannot be stored as plain text in a persistent %s", o.Key, kind),
 			Hint: "store the value with weir secret set NAME, and use ${secret:NAME}",
+		}
+	}
+	return nil
+}
+
+// CheckStoredHints rejects the query of a persistent view if one of its hints contains a literal credential.
+func (s *Script) CheckStoredHints(query syntax.Node) error {
+	for _, options := range s.SQL.OptionLists() {
+		if at := query.At(); len(options) > 0 && at.From <= options[0].From && options[0].From < at.To {
+			if err := CheckStoredOptions(KindView, options); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -120,7 +120,7 @@ func (s *Service) requestOf(ctx context.Context, namespace string, d *weirv1.Dep
 			return nil, nil, problem.Refuse(catalog.ErrNotFound, "cannot rebuild pipeline %q: it is not part of project %s", name, r.project.GetName())
 		}
 	}
-	r.Definitions, r.pipelines = parsed.Definitions, parsed.Pipelines
+	r.Definitions, r.Pipelines = parsed.Definitions, parsed.Pipelines
 	for _, schedule := range r.project.GetSchedules() {
 		if !pipelinespec.ValidName(schedule.GetName()) {
 			return nil, nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "invalid schedule name %.200q", schedule.GetName()), "use letters, digits, _ and -, starting with a letter")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -18,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/project"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -82,7 +84,9 @@ func (s *Service) pushInlineFunctions(ctx context.Context, r *Request) error {
 
 func (s *Service) namesInUse(r *Request) bool {
 	for p := range s.Deploy.Catalog().HiddenPipelines() {
-		if p.Dropped && p.Namespace == r.Namespace && slices.ContainsFunc(r.pipelines, func(own project.Pipeline) bool { return own.Name == p.Name }) {
+		if p.Dropped && p.Namespace == r.Namespace && slices.ContainsFunc(r.Pipelines, func(own project.Pipeline) bool {
+			return own.Name == strings.TrimSuffix(p.Name, backfill.Suffix) || own.Name == p.Name
+		}) {
 			return true
 		}
 	}

@@ -95,7 +95,7 @@ func (r *Request) scripts() iter.Seq[*frontend.Script] {
 				return
 			}
 		}
-		for _, p := range r.pipelines {
+		for _, p := range r.Pipelines {
 			if !yield(p.Script) {
 				return
 			}
@@ -204,6 +204,9 @@ var rejections = []error{pipelines.ErrRefused, catalog.ErrInvalid, catalog.ErrIn
 
 // fail refuses a node if an error describes it. It returns any other error.
 func (p *plan) fail(n *node, err error) error {
+	if p.Statement != nil && !n.Dependent {
+		return err
+	}
 	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok {
 		problems := pipelines.Problems(bad.Problems)
 		for _, problem := range problems {

@@ -75,7 +75,7 @@ func (p *plan) buildGraph(ctx context.Context) error {
 	for _, d := range p.Definitions {
 		p.addDefinition(d)
 	}
-	for _, pipeline := range p.pipelines {
+	for _, pipeline := range p.Pipelines {
 		n := p.node(catalog.ObjectOf(catalog.ObjectPipeline, pipeline.Name))
 		n.File, n.script, n.uses = pipeline.File, pipeline.Script, pipeline.Script.Uses()
 		for _, view := range pipeline.Script.MaterializedViews() {
@@ -140,7 +140,8 @@ func (p *plan) addExisting(ctx context.Context) error {
 func (p *plan) onlyAdds() bool {
 	return p.project == nil && !slices.ContainsFunc(p.nodes, func(n *node) bool {
 		_, isTopic := p.before.Topic(p.Namespace, n.GetName())
-		return n.stored != nil || isTopic
+		_, isPipeline := p.before.PipelineNamed(p.Namespace, n.GetName())
+		return n.stored != nil || isTopic || isPipeline && n.isPipeline()
 	})
 }
 

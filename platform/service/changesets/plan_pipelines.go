@@ -71,8 +71,57 @@ func versionOf(p *catalog.Pipeline) string {
 	return fmt.Sprint(p.UID, p.Current.Spec, p.Current.Modules)
 }
 
+// planPipeline plans an affected pipeline. A dependent is not touched if only the rows of its input views change.
 func (p *plan) planPipeline(ctx context.Context, n *node) error {
+	if !n.Dependent || p.forced[n.GetName()] || slices.ContainsFunc(n.uses, p.isRedefined) {
+		return p.planScript(ctx, n)
+	}
+	misfit, err := p.misfitOf(ctx, n.existing)
+	if err != nil || misfit == "" {
+		return err
+	}
+	if err = p.planScript(ctx, n); n.GetOutcome() == refused {
+		n.Problems[0].Message = misfit + ", and its query cannot follow: " + n.GetProblems()[0].GetMessage()
+	}
+	return err
+}
+
+// isRedefined reports whether the statement of a definition changes.
+func (p *plan) isRedefined(o catalog.Object) bool {
+	n := p.byID[o]
+	return n != nil && n.isDefinition() && (n.stored == nil || n.stored.Statement != n.definition.Statement)
+}
+
+// misfitOf describes how the changed materialized views break the job graph of a reader. It is empty if they do not.
+func (p *plan) misfitOf(ctx context.Context, reader *catalog.Pipeline) (string, error) {
+	u, err := p.Deploy.UsesOf(ctx, reader)
+	for _, r := range u.ViewReads {
+		var before, after []pipelines.View
+		for _, n := range p.providers[catalog.ObjectOf(catalog.ObjectTable, r.View)] {
+			var old []pipelines.View
+			if n.existing != nil {
+				if old, err = p.Deploy.ViewsOfPipeline(ctx, n.existing); err != nil {
+					return "", err
+				}
+			}
+			if before = append(before, old...); n.change != nil {
+				after = append(after, n.change.Views...)
+			} else if n.retirement == nil {
+				after = append(after, old...)
+			}
+		}
+		if reason := r.BrokenBy(before, after); reason != "" {
+			return reason, nil
+		}
+	}
+	return "", err
+}
+
+func (p *plan) planScript(ctx context.Context, n *node) error {
 	intent := &deploy.Intent{Namespace: p.Namespace, Script: n.script, Rebuild: p.forced[n.GetName()], Follows: n.Dependent, NewViews: p.newViews, Feeds: p.feeders[n.GetName()]}
+	if !n.Dependent && p.Statement != nil {
+		intent.Statement, intent.Rebuild = p.Statement, intent.Rebuild || p.Statement.Force
+	}
 	if n.Dependent {
 		var err error
 		if intent.Script, err = p.followingScript(ctx, n.existing); err != nil {
@@ -93,6 +142,8 @@ func (p *plan) planPipeline(ctx context.Context, n *node) error {
 	case c == nil:
 		p.settle(n, unchanged)
 		return nil
+	case !n.Dependent && n.existing != nil && p.Unchanged != nil:
+		return p.Unchanged
 	case len(c.Losses) > 0 && p.project == nil: // a statement cannot accept them
 		p.refuse(n, "", "%s", c.Losses[0])
 		return nil

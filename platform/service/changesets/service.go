@@ -1,5 +1,4 @@
-// Package changesets changes several objects of a namespace in one step. A change set comes from a project, or from SQL statements
-// about tables, views, functions, models and catalogs.
+// Package changesets changes several objects of a namespace in one step. A change set comes from a project, or from SQL statements.
 //
 // Planning (the files plan*.go) enters the changes into a draft of the catalog, lower objects first, and plans every dependent
 // against it. Applying stores the result in one catalog entry. The leader then builds the pipelines that require a backfill,
@@ -58,15 +57,20 @@ func New(o Options) *Service {
 type Request struct {
 	Namespace   string
 	Definitions []project.Definition
+	Pipelines   []project.Pipeline
 	// Renames contains the new names of tables and views by their old ones. Definitions drops the one and creates the other.
 	Renames map[string]string
 	// Cascade accepts that a dependent which cannot follow keeps its previous definition.
 	Cascade bool
+	// Statement is set if Pipelines contains the statement of a materialized view, an index or an insert. An error in that pipeline
+	// is returned, instead of becoming a refusal.
+	Statement *deploy.Statement
+	// Unchanged, if it is set, is returned instead of changing the statement's existing pipeline.
+	Unchanged error
 	// Basis is the version of the catalog from which the definitions were derived, or nil.
 	Basis *catalog.State
 
 	project      *weirv1.Project // nil for statements
-	pipelines    []project.Pipeline
 	rebuild      []string
 	adopt        bool
 	localModules []*weirv1.LocalModule

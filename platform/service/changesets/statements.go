@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -33,6 +34,12 @@ func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChang
 				return errOutdated
 			}
 		}
+		for _, pipeline := range r.Pipelines {
+			was, _ := cmp.Or(r.Basis, p.before).PipelineNamed(r.Namespace, pipeline.Name)
+			if is, _ := p.before.PipelineNamed(r.Namespace, pipeline.Name); versionOf(is) != versionOf(was) {
+				return errOutdated
+			}
+		}
 		return nil
 	})
 	switch {
@@ -41,7 +48,12 @@ func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChang
 	case err != nil:
 		return nil, err
 	case a.id == 0:
-		changes, _ := a.plan.footprint()
+		var changes []catalog.Object
+		for n := range a.plan.changes() {
+			if n.existing != nil { // a new pipeline can wait for slots
+				changes = append(changes, n.id)
+			}
+		}
 		for retry := removalWait.Start(); s.unsettled(ctx, r.Namespace, changes) != "" && retry.Wait(ctx); {
 			continue
 		}
@@ -49,9 +61,20 @@ func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChang
 	}
 	set, err := s.await(ctx, r.Namespace, a.id)
 	if err == nil && set.State != catalog.ChangeSetApplied {
-		err = problem.Refuse(pipelines.ErrRefused, "the dependents were not rebuilt, and the previous definitions remain: %s", cmp.Or(set.Error, "the change set was canceled"))
+		err = problem.Refuse(pipelines.ErrRefused, "the backfill failed, and the previous definitions remain: %s", cmp.Or(set.Error, "it was canceled"))
 	}
 	return a.plan.objects(), err
+}
+
+// BrokenDependents describes the dependents that a change set has refused.
+func BrokenDependents(objects []*weirv1.ObjectChange) string {
+	var broken []string
+	for _, o := range objects {
+		if o.GetDependent() && o.GetOutcome() == refused {
+			broken = append(broken, fmt.Sprintf("%s %s (%s)", o.GetKind(), o.GetName(), o.GetProblems()[0].GetMessage()))
+		}
+	}
+	return strings.Join(broken, ", ")
 }
 
 // Retry runs a statement again while it fails because of another statement. It first waits for that statement's change set.
@@ -81,7 +104,7 @@ func (s *Service) await(ctx context.Context, namespace string, id uint64) (*cata
 			return set, err
 		}
 		if !retry.Wait(ctx) {
-			return nil, problem.Hint(fmt.Errorf("the dependents are still being rebuilt in change set %d: %w", id, cmp.Or(context.Cause(ctx), context.DeadlineExceeded)),
+			return nil, problem.Hint(fmt.Errorf("the backfill continues in change set %d: %w", id, cmp.Or(context.Cause(ctx), context.DeadlineExceeded)),
 				"repeat the statement to wait for it, or run weir changeset wait %d", id)
 		}
 	}

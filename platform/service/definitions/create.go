@@ -5,25 +5,25 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/project"
+	"github.com/weirstream/weir/platform/plan/sql/budget"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
-
-// backfillWait is how long OR REPLACE waits for its backfill, which continues afterward.
-var backfillWait = backoff.Policy{Initial: 20 * time.Millisecond, Max: 250 * time.Millisecond, Timeout: time.Hour}
 
 func checkName(d *frontend.Definition, name string) error {
 	if pipelinespec.ValidName(name) {
@@ -129,75 +129,97 @@ func (x *execution) insertName(table, statement string) string {
 
 // deployScript creates or replaces the pipeline of a statement. It returns when queries see the new definition.
 func (x *execution) deployScript(ctx context.Context, d *frontend.Definition, what string, s *script) error {
-	if err := x.deploy.Options.Topics.CheckSpace(); err != nil {
-		return err
-	}
-	_, existed := x.deploy.Catalog().PipelineNamed(x.namespace, s.pipeline)
-	applied, err := x.apply(ctx, d, what, s)
-	if err != nil {
-		return x.locate(d, s, err)
-	}
-	for _, w := range applied.GetWarnings() {
-		x.out.Notes = append(x.out.Notes, strings.TrimSuffix(w.GetMessage()+"; "+w.GetHint(), "; "))
-	}
-	switch {
-	case applied.GetPipeline() == nil:
-		x.report("%s is unchanged", what)
-	case !existed:
-		x.report("created %s", what)
-		x.warnOfOtherWriters(ctx, applied.GetPipeline().GetUid())
-	default:
-		if err := x.awaitBackfill(ctx, applied.GetPipeline().GetUid()); err != nil {
-			return fmt.Errorf("replace %s: %w", what, err)
+	r := &changesets.Request{Basis: x.deploy.Catalog(), Cascade: d.Cascade, Statement: &deploy.Statement{Backfills: true, Force: d.Force, Cascade: d.Cascade}}
+	p, exists := r.Basis.PipelineNamed(x.namespace, s.pipeline)
+	if exists {
+		if err := x.prepareReplacement(ctx, d, what, p, s, r); err != nil {
+			return x.locate(d, s, err)
 		}
-		x.out.Notes = append(x.out.Notes, s.notes...)
-		x.report("changed %s", what)
 	}
+	done := len(x.out.GetDone())
+	switch outcome, err := x.change(ctx, s, r); {
+	case err != nil:
+		return x.locate(d, s, err)
+	case outcome == weirv1.ObjectChange_OUTCOME_UNCHANGED:
+		x.warnUnlessRunning(p)
+		what += " is unchanged"
+	case exists:
+		x.out.Notes, what = append(x.out.Notes, s.notes...), "changed "+what
+	default:
+		x.warnOfOtherWriters(ctx, s.pipeline)
+		what = "created " + what
+	}
+	x.out.Done = slices.Insert(x.out.Done, done, what) // before its dependents
 	return nil
 }
 
-// apply returns an empty response if the pipeline already matches the script.
-func (x *execution) apply(ctx context.Context, d *frontend.Definition, what string, s *script) (*weirv1.ApplyPipelineResponse, error) {
-	release, err := x.claim(s.pipeline)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	p, exists := x.deploy.Catalog().PipelineNamed(x.namespace, s.pipeline)
-	if !exists {
-		return x.deploy.Apply(ctx, &weirv1.ApplyPipelineRequest{Namespace: x.namespace, File: s.text, AllowDuplicates: true, AllowDroppedState: d.Force}) // createPipeline has checked for duplicates
-	}
-	if d.Replace {
-		if p, err = x.cancelOtherBackfill(ctx, d, p, s); err != nil {
-			return nil, err
-		}
-	}
+// prepareReplacement completes the script and the request for a pipeline that exists.
+func (x *execution) prepareReplacement(ctx context.Context, d *frontend.Definition, what string, p *catalog.Pipeline, s *script, r *changesets.Request) error {
 	current, err := x.owned(ctx, d, p)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if s.notes, err = x.keepIndexes(ctx, current, s); err != nil {
-		return nil, err
-	}
-	if current.heading == s.heading && !d.Force {
-		if same, err := x.deploy.Matches(ctx, x.namespace, s.text); same || err != nil {
-			x.warnUnlessRunning(p)
-			return &weirv1.ApplyPipelineResponse{}, err
+	if r.Statement.Edits = current.heading != s.heading; !d.Replace {
+		if r.Unchanged = reject(d.Name(), "use CREATE OR REPLACE "+strings.ToUpper(d.Kind), "%s already exists with a different definition", what); r.Statement.Edits {
+			return r.Unchanged
 		}
 	}
-	if !d.Replace {
-		return nil, reject(d.Name(), "use CREATE OR REPLACE "+strings.ToUpper(d.Kind), "%s already exists with a different definition", what)
+	if s.notes, err = x.keepIndexes(ctx, current, s); err != nil || !d.Replace {
+		return err
 	}
-	out, err := x.deploy.Redefine(ctx, &weirv1.ApplyPipelineRequest{Namespace: x.namespace, File: s.text, Cascade: d.Cascade, Backfill: d.Force, AllowDroppedState: d.Force})
-	if hint, ok := problem.HintOf(err); ok && errors.Is(err, pipelines.ErrRefused) && !d.Force {
-		err = problem.Hint(err, "%s; in a statement, FORCE before AS means --backfill --allow-dropped-state", hint)
+	next, ok := r.Basis.Successor(p)
+	if !ok {
+		return nil
 	}
-	return out, err
+	if pending, err := x.storedScript(ctx, next); err != nil || pending.heading == s.heading {
+		return err
+	}
+	if _, _, err := x.deploy.PlanFile(ctx, x.namespace, s.text); err != nil { // an invalid statement changes nothing
+		return err
+	}
+	return x.cancelReplacement(ctx, p, current)
+}
+
+// change applies the script of a statement in a change set, and reports what has happened to its dependents.
+func (x *execution) change(ctx context.Context, s *script, r *changesets.Request) (outcome weirv1.ObjectChange_Outcome, err error) {
+	var script *frontend.Script
+	if err := x.deploy.Metered(ctx, x.namespace, func(meter *budget.Meter) error {
+		script = frontend.ParseSQL(meter, s.text)
+		return script.SQL.Stopped
+	}); err != nil {
+		return outcome, err
+	}
+	r.Namespace, r.Pipelines = x.namespace, []project.Pipeline{{Name: s.pipeline, Script: script}}
+	objects, err := x.changes.Define(ctx, r)
+	switch refused := changesets.Refusal(objects); {
+	case err != nil:
+		return outcome, err
+	case refused != nil && refused.GetDependent():
+		return outcome, problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot change pipeline %s: the change would break %s", s.pipeline, changesets.BrokenDependents(objects)),
+			"change or drop the readers first, or add CASCADE before AS and replace them afterward")
+	case refused != nil:
+		return outcome, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot change pipeline %s: %s", s.pipeline, refused.GetProblems()[0].GetMessage()),
+			"%s", cmp.Or(refused.GetProblems()[0].GetHint(), "SHOW PIPELINES lists the views that each pipeline reads"))
+	}
+	for _, o := range objects {
+		for _, w := range o.GetWarnings() {
+			x.out.Notes = append(x.out.Notes, strings.TrimSuffix(w.GetMessage()+"; "+w.GetHint(), "; "))
+		}
+		switch {
+		case !o.GetDependent():
+			outcome = o.GetOutcome()
+		case o.GetOutcome() == weirv1.ObjectChange_OUTCOME_REBUILT:
+			x.report("rebuilt %s %s", o.GetKind(), o.GetName())
+		case o.GetOutcome() == weirv1.ObjectChange_OUTCOME_UPDATED:
+			x.report("updated %s %s", o.GetKind(), o.GetName())
+		}
+	}
+	return outcome, nil
 }
 
 // warnOfOtherWriters adds a note if another pipeline writes to the destination of a new one.
-func (x *execution) warnOfOtherWriters(ctx context.Context, uid string) {
-	p, ok := x.deploy.Catalog().Pipeline(uid)
+func (x *execution) warnOfOtherWriters(ctx context.Context, name string) {
+	p, ok := x.deploy.Catalog().PipelineNamed(x.namespace, name)
 	if !ok {
 		return
 	}
@@ -219,40 +241,24 @@ func (x *execution) warnUnlessRunning(p *catalog.Pipeline) {
 	}
 }
 
-// cancelOtherBackfill cancels the backfill of an earlier OR REPLACE with another statement. It returns the pipeline that has
-// the name afterward.
-func (x *execution) cancelOtherBackfill(ctx context.Context, d *frontend.Definition, p *catalog.Pipeline, s *script) (*catalog.Pipeline, error) {
-	next, ok := x.deploy.Catalog().Successor(p)
+// cancelReplacement cancels the backfill that an earlier statement has started for a pipeline. It leaves the change set of a project
+// or of another object running, in which the pipeline is only a dependent.
+func (x *execution) cancelReplacement(ctx context.Context, p *catalog.Pipeline, current *stored) error {
+	state := x.deploy.Catalog()
+	next, ok := state.Successor(p)
 	if !ok {
-		return p, nil
+		return nil
 	}
-	pending, err := x.owned(ctx, d, next)
-	if err != nil || pending.heading == s.heading {
-		return p, err
+	set, ok := state.ChangeSet(x.namespace, next.Succeeds.ChangeSet)
+	if !ok { // weir pipeline has started it
+		return x.cancelBackfill(ctx, next)
 	}
-	if _, _, err := x.deploy.PlanFile(ctx, x.namespace, s.text); err != nil { // an invalid statement changes nothing
-		return nil, err
+	pending, err := x.storedScript(ctx, next)
+	if err != nil || set.Project != "" || pending.heading == current.heading && set.Members+len(set.Switch.Tables)+len(set.Switch.Pipelines) > 1 {
+		return err
 	}
-	if err := x.cancelBackfill(ctx, next); err != nil {
-		return nil, err
+	if _, err = x.changes.Cancel(ctx, &weirv1.CancelChangeSetRequest{Namespace: x.namespace, Id: set.ID}); errors.Is(err, catalog.ErrConflict) {
+		return errReplaced(p)
 	}
-	return x.deploy.Find("replace", x.namespace, s.pipeline)
-}
-
-// awaitBackfill waits until a pipeline has replaced its predecessor, if it has one. It deletes a backfill that fails.
-func (x *execution) awaitBackfill(ctx context.Context, uid string) error {
-	for retry := backfillWait.Start(); ; {
-		switch p, ok := x.deploy.Catalog().Pipeline(uid); {
-		case !ok:
-			return problem.Refuse(catalog.ErrConflict, "the backfill was canceled")
-		case p.Succeeds == nil:
-			return x.deploy.AwaitDifferences(ctx, p)
-		case p.Job.State == catalog.JobFailed:
-			cause := cmp.Or(p.Job.Error, &catalog.JobError{}).Text
-			return errors.Join(problem.Refuse(pipelines.ErrRefused, "the backfill failed, and the previous definition remains: %s", cause), x.cancelBackfill(ctx, p))
-		case !retry.Wait(ctx):
-			return problem.Hint(fmt.Errorf("the backfill continues in pipeline %s: %w", p.Name, cmp.Or(context.Cause(ctx), context.DeadlineExceeded)),
-				"repeat the statement to wait for it, or run weir pipeline status %s", p.Name)
-		}
-	}
+	return err
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
@@ -31,7 +30,6 @@ type Service struct {
 	tables  *tables.Service
 	changes *changesets.Service
 	deploy  *deploy.Service
-	busy    sync.Map // the catalog keys of the pipelines that a statement is changing
 }
 
 // New returns the service.
@@ -161,13 +159,4 @@ func (x *execution) explain(err error) error {
 
 func reject(at syntax.Node, hint, format string, args ...any) error {
 	return &syntax.Error{Span: at.At(), Message: fmt.Sprintf(format, args...), Hint: hint}
-}
-
-// claim reserves a pipeline name from the check of its owner until its change is in the catalog.
-func (x *execution) claim(name string) (release func(), err error) {
-	key := catalog.Key(x.namespace, name)
-	if _, taken := x.busy.LoadOrStore(key, true); taken {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrConflict, "another statement is changing pipeline %s", name), "retry the statement")
-	}
-	return func() { x.busy.Delete(key) }, nil
 }

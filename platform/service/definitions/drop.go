@@ -41,7 +41,8 @@ func (x *execution) drop(ctx context.Context, d *frontend.Definition, p *catalog
 	case p == nil:
 		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s does not exist", what), "SHOW %sS lists the existing ones", strings.ToUpper(d.Kind))
 	}
-	if _, err := x.owned(ctx, d, p); err != nil {
+	current, err := x.owned(ctx, d, p)
+	if err != nil {
 		return err
 	}
 	views, readers, err := x.dependentsOf(ctx, p)
@@ -57,6 +58,9 @@ func (x *execution) drop(ctx context.Context, d *frontend.Definition, p *catalog
 			names = append(names, "pipeline "+r.Name)
 		}
 		return problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot drop %s: it is read by %s", what, strings.Join(names, ", ")), "drop the readers first, or add CASCADE")
+	}
+	if err := x.cancelReplacement(ctx, p, current); err != nil {
+		return err
 	}
 	if err := x.checkIdle(views, append(readers, p)); err != nil {
 		return err
@@ -169,11 +173,6 @@ func (x *execution) delete(ctx context.Context, p *catalog.Pipeline, acceptsLoss
 	if err := check(p); err != nil { // a stopped pipeline could not finish its work
 		return err
 	}
-	release, err := x.claim(p.Name)
-	if err != nil {
-		return err
-	}
-	defer release()
 	if next, ok := x.deploy.Catalog().Successor(p); ok {
 		if err := x.cancelBackfill(ctx, next); err != nil {
 			return err

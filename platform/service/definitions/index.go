@@ -7,13 +7,14 @@ import (
 	"slices"
 	"strings"
 
-	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -78,11 +79,7 @@ func (x *execution) dropIndex(ctx context.Context, d *frontend.Definition) error
 
 // changeIndex updates the pipeline of a view in place. It drops the index that d names if added is nil.
 func (x *execution) changeIndex(ctx context.Context, d *frontend.Definition, pipeline, on string, added *syntax.CreateIndex) error {
-	release, err := x.claim(pipeline)
-	if err != nil {
-		return err
-	}
-	defer release()
+	r := &changesets.Request{Basis: x.deploy.Catalog(), Statement: &deploy.Statement{Edits: true}}
 	p, err := x.deploy.Find("change an index of", x.namespace, pipeline)
 	if err != nil {
 		return err
@@ -99,7 +96,7 @@ func (x *execution) changeIndex(ctx context.Context, d *frontend.Definition, pip
 		text, done = s.withIndex(added), "created"
 		x.warnUnlessRunning(p)
 	}
-	if _, err := x.deploy.Apply(ctx, &weirv1.ApplyPipelineRequest{Namespace: x.namespace, File: text, Stopped: p.Desired == catalog.DesiredStopped}); err != nil {
+	if _, err := x.change(ctx, &script{pipeline: pipeline, text: text}, r); err != nil {
 		return x.locate(d, &script{text: text}, err)
 	}
 	x.report("%s index %s", done, d.Name().Text)

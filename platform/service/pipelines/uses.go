@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	connectors "github.com/weirstream/weir/platform/connectors/all"
-	"github.com/weirstream/weir/platform/engine/operator/function/udf"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/migrate"
@@ -103,9 +103,9 @@ func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error)
 	if u.ViewReads, err = ViewReadsOf(g); err != nil {
 		return u, err
 	}
-	for _, c := range physical.Nodes[udf.Config](g) {
-		if c.Workflow && len(c.Workflows) > 0 {
-			u.Workflows = append(u.Workflows, c.Address)
+	for _, o := range g.Operators() {
+		if len(u.types) > 0 && registry.FactsOf(o).Workflow != "" {
+			u.Workflows = append(u.Workflows, registry.FactsOf(o).Workflow)
 		}
 	}
 	u.Routes, u.Appends = routesOf(g, u.ViewReads), AppendedTo(g)

@@ -62,7 +62,7 @@ func TestStatementsBuildAStackOfViews(t *testing.T) {
 	u.wants(lower+"\nCREATE MATERIALIZED VIEW v AS SELECT nope FROM sales", "query:2:38", "completed before the error")
 
 	for query, reason := range map[string]string{
-		"city, SUM(cents) AS amount FROM sales GROUP BY city":       "would break pipeline doubled (column total of view revenue is removed)",
+		"city, SUM(cents) AS amount FROM sales GROUP BY city":       "would break pipeline doubled (column total of view revenue is removed, and its query cannot follow",
 		"city, MAX(cents) AS total FROM sales GROUP BY city":        "changes its type to INT",
 		"city, SUM(cents) AS total FROM sales GROUP BY city, cents": "the key of view revenue is no longer (city)",
 	} {

@@ -173,3 +173,25 @@ func TestADiamondIsRebuiltWhileRecordsArrive(t *testing.T) {
 		})
 	}
 }
+
+func TestAnotherStatementCancelsAReplacement(t *testing.T) {
+	u, _ := withSales(t)
+	const replace = "CREATE OR REPLACE MATERIALIZED VIEW total AS SELECT "
+	stuck := func() chan string { // the query fails at Rome's row, and is restarted until it is canceled
+		done := make(chan string, 1)
+		go func() {
+			done <- u.sql("SET 'pipeline.errors' = 'fail';" + replace + "SUM(1 / (net - 10)) AS n FROM sales")
+		}()
+		u.await("SHOW PIPELINES", "total-next")
+		return done
+	}
+	u.wants(soldTable+";"+replace+"SUM(net) AS n FROM sales", "created materialized view total")
+	u.await("SELECT * FROM total", "n\n110")
+	first := stuck()
+	u.wants(replace+"SUM(gross) AS n FROM sales", "changed materialized view total")
+	u.contains(<-first, "the previous definitions remain")
+	u.wants("SELECT * FROM total", "n\n137")
+	second := stuck()
+	u.wants("DROP MATERIALIZED VIEW total", "dropped materialized view total")
+	u.contains(<-second, "the previous definitions remain")
+}

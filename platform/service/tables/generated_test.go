@@ -108,9 +108,7 @@ func (s *statementTrial) change(v *modelView) {
 		s.run("ALTER VIEW "+old+" RENAME TO "+v.name, "renamed view")
 		fallthrough // the dependents have to follow under the new name
 	default:
-		if v.constant++; !slices.ContainsFunc(s.views, func(other *modelView) bool { return other.materialized && other.dependsOn(v) }) {
-			v.sqlType = []string{"BIGINT", "DOUBLE", "INT"}[s.IntN(3)]
-		}
+		v.constant, v.sqlType = v.constant+1, []string{"BIGINT", "DOUBLE", "INT"}[s.IntN(3)]
 		s.run(v.statement(""), strings.ToLower(v.kind()+" "+v.name))
 	}
 }

@@ -42,6 +42,9 @@ func TestTheGraphGuardsTopicsAndSecrets(t *testing.T) {
 	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql", tables)
 	u.contains(u.weir("apply", dir, "--accept-loss", "own"), "! topic own: refused", "is used by table copies")
 	u.contains(u.weir("topic", "delete", "own", "--yes"), "fail until it exists again: table copies")
+	const hinted = " AS SELECT * FROM sales /*+ OPTIONS('password' = 'hunter2') */"
+	u.wants("CREATE VIEW leaks"+hinted, "cannot be stored as plain text")
+	u.wants("ALTER VIEW nets"+hinted, "cannot be stored as plain text")
 	u.contains(u.weir("secret", "delete", "crm"), "it is used by table hook", "--cascade")
 	u.contains(u.weir("secret", "delete", "crm", "--cascade"), "deleted secret crm")
 }

@@ -1,15 +1,14 @@
 package tables
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -62,15 +61,9 @@ func (d *drafts) explain(refused *weirv1.ObjectChange, objects []*weirv1.ObjectC
 }
 
 func (d *drafts) explainDependents(objects []*weirv1.ObjectChange) error {
-	var broken []string
-	for _, o := range objects {
-		if o.GetDependent() && o.GetOutcome() == weirv1.ObjectChange_OUTCOME_REFUSED {
-			broken = append(broken, fmt.Sprintf("%s %s (%s)", o.GetKind(), o.GetName(), o.GetProblems()[0].GetMessage()))
-		}
-	}
 	hint := "change or drop the dependents first; or add CASCADE (for a view, before AS), and replace them afterward"
 	if !slices.ContainsFunc(d.order, func(o catalog.Object) bool { return d.changed[o].by.Verb != "DROP" }) {
 		hint = "drop the dependents first, or add CASCADE"
 	}
-	return problem.Hint(problem.Refuse(catalog.ErrInUse, "the change would break %s", strings.Join(broken, ", ")), "%s", hint)
+	return problem.Hint(problem.Refuse(catalog.ErrInUse, "the change would break %s", changesets.BrokenDependents(objects)), "%s", hint)
 }

@@ -174,6 +174,7 @@ func (d *drafts) alter(s *frontend.Definition, old string) error {
 	var wrong *syntax.Error
 	if view, ok := read.(*syntax.CreateView); ok {
 		next, wrong = sqlfile.AlteredView(view, change)
+		err = d.script.CheckStoredHints(change)
 	} else {
 		var table *syntax.CreateTable
 		if table, wrong = sqlfile.Altered(read.(*syntax.CreateTable), change); wrong == nil {

@@ -76,6 +76,8 @@ type Facts struct {
 	Lookup *LookupTable
 	// FunctionTypes lists the types of stateful functions to which the operator routes messages.
 	FunctionTypes []string
+	// Workflow is the type of the workflow that the operator runs, if it can be started by ID.
+	Workflow string
 
 	ignoresWatermark bool // although the operator has state
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/aggregation/over"
+	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
@@ -240,6 +241,14 @@ func boundedTableFacts(_ *jobgraph.Operator, c *boundedtable.Config) (f Facts) {
 func lookupFacts(_ *jobgraph.Operator, c *lookupjoin.Config) Facts {
 	f := Facts{Nondeterminism: []string{"a lookup join"}, Lookup: &LookupTable{c.Connector, c.Options, c.Columns, c.Key, c.RightKey}}
 	f.evaluates(c.Condition)
+	return f
+}
+
+func udfFacts(_ *jobgraph.Operator, c *udf.Config) Facts {
+	f := Facts{Nondeterminism: []string{"a keyed or table function"}}
+	if c.Workflow && len(c.Workflows) > 0 {
+		f.Workflow = c.Address
+	}
 	return f
 }
 

@@ -72,7 +72,7 @@ var descriptors = []Descriptor{
 	{
 		Kind: udf.Kind, Description: "Calls a Wasm function", Lineage: Function, Paged: true,
 		ExpandsRows: true,
-		facts:       fixed(Facts{Nondeterminism: []string{"a keyed or table function"}}), UserState: true, awaits: udf.Awaits,
+		facts:       derived(udfFacts), UserState: true, awaits: udf.Awaits,
 		HotSwap: jobgraph.Config,
 		New:     func(d Deps) operator.Operator { return udf.New(d.Functions) },
 		Config:  reflect.TypeFor[udf.Config](), label: template("function {function}{by}"), Span: trace.Internal, KeepsLateRows: true,

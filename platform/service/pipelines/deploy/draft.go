@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -70,16 +71,28 @@ type Intent struct {
 	NewViews map[string]bool
 	// Feeds is set if another pipeline is built from its views before the switch.
 	Feeds bool
+	// Statement is set if a SQL statement defines the pipeline.
+	Statement *Statement
+}
+
+// Statement contains the choices of a SQL statement. Its keywords give consent in advance, so its change lists no losses.
+type Statement struct {
+	// Edits is set if the user's text differs from the stored one, which is then replaced even if it computes the same.
+	Edits bool
+	// Backfills allows a backfill, which also rebuilds the pipeline's topics.
+	Backfills      bool
+	Force, Cascade bool
 }
 
 // Plan decides how a pipeline reaches the definition of an intent. It prefers an update in place to a backfill, and both to a loss,
 // which the result lists. It returns nil if the pipeline is unchanged.
 func (d *Draft) Plan(ctx context.Context, in *Intent) (*Change, error) {
-	first, err := d.compareIntent(ctx, in, &weirv1.ApplyPipelineRequest{})
+	forced := in.Statement != nil && in.Statement.Force
+	first, err := d.compareIntent(ctx, in, &weirv1.ApplyPipelineRequest{Backfill: forced, AllowDroppedState: forced})
 	if err != nil {
 		return nil, err
 	}
-	if first.old != nil && !in.Rebuild && first.sameComputation() && first.sameSettings() {
+	if first.old != nil && !in.Rebuild && (in.Statement == nil || !in.Statement.Edits) && first.sameComputation() && first.sameSettings() {
 		// The stored script determines what the pipeline follows later, so it has to use the same names.
 		stored, err := d.StoredText(ctx, first.old.Current.Graph, first.old.Current.Spec)
 		if err != nil || first.old.Current.Spec == first.spec || frontend.Parse(nil, stored).UsesSameNames(first.script) {
@@ -89,14 +102,20 @@ func (d *Draft) Plan(ctx context.Context, in *Intent) (*Change, error) {
 	if err := d.checkIdle(first); err != nil {
 		return nil, err
 	}
-	c, err := d.choose(ctx, in, first)
+	choose := d.choose
+	if in.Statement != nil {
+		choose = d.chooseAsStated
+	}
+	c, err := choose(ctx, in, first)
 	switch {
 	case err != nil:
 		return nil, err
 	case in.Follows && c.Rebuilds() && !pipelines.Runs(first.old) && first.old.Job.State != catalog.JobFinished:
 		return nil, problem.Refuse(pipelines.ErrRefused, "its results would have to be rebuilt, but it is %s", first.old.Shown())
 	}
-	c.Losses = append(c.Losses, c.decision.skippedHistory()...)
+	if in.Statement == nil {
+		c.Losses = append(c.Losses, c.decision.skippedHistory()...)
+	}
 	if c.Views, err = pipelines.ViewsOf(c.decision.Graph); err != nil {
 		return nil, err
 	}
@@ -128,9 +147,12 @@ func (d *Draft) checkIdle(c *comparison) error {
 		return nil
 	}
 	if next, ok := d.Catalog().Successor(c.old); ok {
+		if set, ok := d.Catalog().ChangeSet(c.namespace, next.Succeeds.ChangeSet); ok {
+			return &pipelines.BusyError{ChangeSet: set, Object: catalog.ObjectOf(catalog.ObjectPipeline, c.name())}
+		}
 		return problem.Hint(problem.Refuse(pipelines.ErrRefused, "a backfill is in progress in pipeline %s", next.Name), "retry when it has completed; weir pipeline status %s shows its progress", next.Name)
 	}
-	if migrate.IsFormer(c.oldGraph) {
+	if migrate.IsFormer(c.oldGraph) && c.intent.Statement == nil { // a statement is how a user completes a migration
 		return problem.Hint(problem.Refuse(pipelines.ErrRefused, "it has not been migrated from an earlier release yet"), "weir pipeline status %s shows the next step", c.name())
 	}
 	return nil
@@ -169,6 +191,25 @@ func (d *Draft) choose(ctx context.Context, in *Intent, first *comparison) (*Cha
 	return &Change{decision: accepted, Losses: append(accepted.losses(refusal), d.backfillLosses(ctx, accepted)...)}, nil
 }
 
+// chooseAsStated decides with the consent that a statement gives.
+func (d *Draft) chooseAsStated(ctx context.Context, in *Intent, c *comparison) (_ *Change, err error) {
+	s := in.Statement
+	r := &weirv1.ApplyPipelineRequest{
+		Backfill: c.old != nil && (s.Force || s.Backfills && len(c.rebuilt()) > 0), AllowDroppedState: s.Force, Cascade: s.Cascade,
+		AllowDuplicates: c.old == nil, // the caller compares a new insert with the others
+	}
+	if r.GetBackfill() && !s.Force {
+		if c, err = d.compareIntent(ctx, in, r); err != nil {
+			return nil, err
+		}
+	}
+	decided, err := d.decide(ctx, c, r)
+	if hint, ok := problem.HintOf(err); ok && c.old != nil && errors.Is(err, pipelines.ErrRefused) && s.Backfills && !s.Force {
+		err = problem.Hint(err, "%s; in a statement, FORCE before AS means --backfill --allow-dropped-state", hint)
+	}
+	return &Change{decision: decided}, err
+}
+
 func (d *Draft) decideIntent(ctx context.Context, in *Intent, r *weirv1.ApplyPipelineRequest) (*decision, error) {
 	c, err := d.compareIntent(ctx, in, r)
 	if err != nil {
@@ -179,6 +220,14 @@ func (d *Draft) decideIntent(ctx context.Context, in *Intent, r *weirv1.ApplyPip
 
 func isRefusal(err error) bool {
 	return errors.Is(err, pipelines.ErrRefused) || errors.Is(err, catalog.ErrInUse)
+}
+
+// sameComputation reports whether the plan runs the same code and operators as its pipeline, and has the same results.
+func (c *comparison) sameComputation() bool {
+	continues := !slices.ContainsFunc(c.outcomes, func(o outcome) bool {
+		return o.fate != continued || o.startsEmpty || c.watermarkChanges(o.result) || o.changesServer()
+	})
+	return slices.Equal(c.old.Current.Modules, c.modules) && (c.final.digest == c.old.Current.Graph || continues && len(graphLines(c.oldGraph, c.Graph)) == 0)
 }
 
 // sameSettings reports whether the catalog would record the same settings for the plan as for its pipeline.
