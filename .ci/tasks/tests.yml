@@ -61,7 +61,7 @@ tasks:
     vars:
       PACKAGES:
         sh: go list ./platform/proof/... ./... | grep -vE '/platform/(proof/e2e|proof/sdktest|cmd/weir)$' | xargs
-      CORE_E2E: PowerCuts|StalledClients|ReadmeExample|TestGuide|TestTutorial|KilledAgainAndAgain|ClusterFailOneAfter|BackfillCutsOver|KafkaToKafka|CorrectThroughKills|InitializationIsCheap|EditedProjects|BillingExample
+      CORE_E2E: PowerCuts|StalledClients|ReadmeExample|TestGuide|TestTutorial|KilledAgainAndAgain|ClusterFailOneAfter|BackfillCutsOver|KafkaToKafka|CorrectThroughKills|InitializationIsCheap|EditedProjects|RollsBackItsProject|SwitchThroughKills|BillingExample
     cmds:
       # The tests mostly wait, so run one more package than there are CPUs, and start the slowest first.
       # The linter includes go vet.

@@ -11,8 +11,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -114,5 +117,31 @@ func TestAReadTokenCannotSeeOrRedirectTheCredentialOfAStoredTable(t *testing.T) 
 	redirected := "SET 'execution.runtime-mode' = 'streaming'; SELECT a FROM h /*+ OPTIONS('url' = '" + other.URL + "') */ LIMIT 1"
 	if status, body := api.send(s, "POST /v1/sql", redirected, reader...); status != http.StatusForbidden || requests.Load() > 0 {
 		t.Errorf("a hint: %d %s", status, body)
+	}
+}
+
+func TestThePostgresCatalogsHideTheCredentialOfAStoredView(t *testing.T) {
+	t.Parallel()
+	s, api := launchForTest(t, Options{Auth: auth.ModeOn, Postgres: "127.0.0.1:0"}), newCaller(t, new(net.Dialer))
+	first, _ := os.ReadFile(filepath.Join(s.options.DataDir, firstTokenFile))
+	admin := strings.TrimSpace(string(first))
+	if _, err := s.controller().raft.Propose(t.Context(), &catalog.DefineTables{At: 1, Namespace: "default", Tables: []catalog.TableChange{
+		{Name: "source", Statement: "CREATE TABLE source (n INT) WITH ('connector' = 'postgres', 'url' = '" + postgrestest.Shared(t).URL() + "', 'table' = 'missing', 'username' = 'ann')"},
+		{Name: "plain", View: true, Statement: "CREATE VIEW plain AS SELECT n FROM source /*+ OPTIONS('password' = 'in-the-hint') */ WHERE n > 0"},
+	}}); err != nil {
+		t.Fatal(err)
+	}
+	for token, hidden := range map[string]bool{admin: false, api.createToken(s, `{"role":"read"}`, "Authorization", auth.Bearer(admin)): true} {
+		conn, err := pgx.Connect(t.Context(), "postgres://ann@"+s.PostgresAddress()+"/?sslmode=disable&password="+token)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, sql := range []string{"SELECT definition FROM pg_views", "SELECT view_definition FROM information_schema.views", "SELECT pg_get_viewdef('plain')"} {
+			var got string
+			if err := conn.QueryRow(t.Context(), sql).Scan(&got); err != nil || !strings.HasPrefix(got, " SELECT n FROM source") || strings.Contains(got, "in-the-hint") == hidden {
+				t.Errorf("%s with hidden = %t: got %s, %v", sql, hidden, got, err)
+			}
+		}
+		conn.Close(t.Context())
 	}
 }

@@ -157,3 +157,13 @@ func clip(s string) string {
 	}
 	return s
 }
+
+// Clone returns a deep copy of the graph.
+func (g *Graph) Clone() (*Graph, error) {
+	b, err := Encode(g)
+	if err != nil {
+		return nil, err
+	}
+	out := &Graph{}
+	return out, json.Unmarshal(b, out)
+}

@@ -85,6 +85,9 @@ func DefinitionOf(s syntax.Statement) *Definition {
 		if d.Verb, d.Kind, d.Path, d.Conditional = "ALTER", KindTable, s.Name, s.IfPresent; s.View {
 			d.Kind = KindView
 		}
+		if s.Materialized {
+			d.Kind, d.Explicit = KindMaterializedView, true
+		}
 	case *syntax.Drop:
 		d.Verb, d.Kind, d.Path, d.Conditional, d.Temporary, d.Cascade = "DROP", strings.ToLower(s.What), s.Name, s.IfPresent, s.Temporary, s.Cascade
 		d.Explicit = d.Kind != KindTable && d.Kind != KindView && d.Kind != KindFunction

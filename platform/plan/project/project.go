@@ -20,6 +20,9 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
+// AutomaticRollback is the author of the change sets with which the server rolls back a project.
+const AutomaticRollback = "automatic rollback"
+
 // File is a SQL script or a pipeline file.
 type File struct{ Path, Text string }
 

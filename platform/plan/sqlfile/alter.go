@@ -13,6 +13,9 @@ const lastingHint = "to change a persistent table or view, run the statement in 
 // alter changes a table or a view of the script.
 func (r *reader) alter(s *syntax.Alter) *syntax.Error {
 	name := s.Name[len(s.Name)-1]
+	if s.Materialized {
+		return refuse(s, "run the statement separately with weir sql, or edit the name in the file", "ALTER MATERIALIZED VIEW is not supported in a query or a pipeline")
+	}
 	if v := r.views[name.Text]; v != nil && s.View && !v.Materialized {
 		next, err := AlteredView(v, s)
 		if err != nil {

@@ -82,6 +82,11 @@ func TestTheBillingExampleCorrectsAPrice(t *testing.T) {
 	await("SELECT invoice, cents FROM invoices", "invoice,cents\nacme:2026-01,100\n")
 
 	edit("billing.py", "* unit_cents)", `* unit_cents + Decimal("0.5"))`)
+	preview := weir("", "diff", dir, "--env", "staging", "--preview")
+	t.Log(preview)
+	if strings.Count(preview, "differences in 1 of 2 keys") != 2 || strings.Count(preview, `"cents":501}`) != 2 { // totals and charges
+		t.Error(preview)
+	}
 	plan := weir("", "apply", dir, "--env", "staging")
 	t.Log(plan)
 	if lines := strings.Split(plan, "\n"); !slices.Contains(lines, "* pipeline totals: rebuilt") || strings.Contains(plan, "archive") {

@@ -355,3 +355,74 @@ func (p *projectTrial) replaceView(at int) {
 	p.write(next)
 	p.expectNoDifference()
 }
+
+func TestAFailedRevisionRollsBackItsProject(t *testing.T) {
+	w, dir := alone(t), t.TempDir()
+	weir := func(stdin string, args ...string) string {
+		return fmt.Sprintln(w.setup.Weir(within(t, patience), strings.NewReader(stdin), args...))
+	}
+	await := func(want string, args ...string) {
+		t.Helper()
+		for ctx, got := within(t, patience), ""; !strings.Contains(got, want); {
+			if got = weir("", args...); pause(ctx, pollEvery) != nil {
+				t.Fatalf("%v: got %s, want %s", args, got, want)
+			}
+		}
+	}
+	deploy := func(names, topics, aggregate string) {
+		t.Helper()
+		w.pushGuest(t, "names.txt", names)
+		for name, text := range map[string]string{
+			"weir-project.yaml": "project: shop\nfiles: [a.yaml, b.sql]\ntopics: {events: {partitions: 1}, named: {}" + topics + "}",
+			"a.yaml": `{pipeline: a, module: guest, checkpoint: {interval: 100ms}, sources: {in: {topic: events, format: json, columns: "key:int64,value:int64,pad:utf8"}},
+				operators: {named: {function: named, input: in}}, sinks: {out: {topic: named, input: named, format: json}}}`,
+			"b.sql": "CREATE TABLE events (`value` BIGINT) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');" +
+				"CREATE MATERIALIZED VIEW total AS SELECT " + aggregate + "(`value`) AS n FROM events",
+		} {
+			os.WriteFile(filepath.Join(dir, name), []byte(strings.ReplaceAll(text, "\t", " ")), 0o600)
+		}
+		if out := weir("", "apply", dir); !strings.Contains(out, "<nil>") {
+			t.Fatal(out)
+		}
+	}
+	total := []string{"sql", "-o", "csv", "-e", "SELECT * FROM total"}
+	deploy("ada grace", "", "SUM")
+	weir(`{"key":1,"value":3,"pad":""}`, "topic", "publish", "events")
+	await("n\n3", total...)
+	await("}", "topic", "read", "named", "--from", "start", "--until-end")
+
+	deploy(" ", ", extra: {}", "MAX") // without names, the function divides by zero
+	weir(`{"key":2,"value":4,"pad":""}`, "topic", "publish", "events")
+	await("n\n7", total...)
+	await("has already rolled back project shop automatically", "rollback", dir, "--dry-run")
+	await("extra", "topic", "list")
+}
+
+func TestAReplacedViewAndItsReaderSwitchThroughKills(t *testing.T) {
+	t.Parallel()
+	p := newProjectTrial(t)
+	p.insist("topic", "create", "events")
+	replace := func(sqlType string, factor int) {
+		p.insist("sql", "-e", fmt.Sprintf("CREATE OR REPLACE MATERIALIZED VIEW sums AS SELECT k, CAST(%d * SUM(v) AS %s) AS v FROM events GROUP BY k", factor, sqlType))
+	}
+	p.insist("sql", "-e", "CREATE TABLE events (k BIGINT, v BIGINT) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json')")
+	replace("BIGINT", 1)
+	p.insist("sql", "-e", "CREATE MATERIALIZED VIEW total AS SELECT SUM(v) AS v FROM sums")
+	for i, step := range []string{failpoint.ChangeSetBegun, failpoint.WayMade, failpoint.BackfillPaused, failpoint.NameTaken} {
+		p.publish(5)
+		trap := filepath.Join(p.traps, step)
+		os.WriteFile(trap, nil, 0o600)
+		replace([]string{"INT", "BIGINT"}[i%2], i+2) // the reader has to follow the type
+		if _, err := os.Stat(trap); err == nil {
+			t.Fatalf("the server was not killed at %s", step)
+		}
+		p.publish(5)
+		want := int64(0)
+		for _, e := range p.events {
+			want += e.v * int64(i+2)
+		}
+		if got := p.insist("sql", "--after", "now", "-o", "csv", "-e", "SELECT v, (SELECT SUM(v) FROM sums) AS sums FROM total"); !strings.Contains(got, fmt.Sprintf("\n%d,%[1]d\n", want)) {
+			t.Fatalf("%s: got %s, want %d", step, got, want)
+		}
+	}
+}

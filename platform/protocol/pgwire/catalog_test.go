@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,7 +11,6 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/connectors/postgres/postgrestest"
 	"github.com/weirstream/weir/platform/server"
 )
@@ -112,35 +110,4 @@ func TestCatalogsShowKeysIndexesAndViews(t *testing.T) {
 			t.Errorf("got %s, want totals_pkey", got)
 		}
 	})
-}
-
-func TestViewDefinitionsHideCredentialsFromReadTokens(t *testing.T) {
-	dir := t.TempDir()
-	s, err := server.Start(t.Context(), server.Options{DataDir: dir, Listen: "127.0.0.1:0", Postgres: "127.0.0.1:0", LogBytes: 1 << 30, Auth: auth.ModeOn})
-	check(t, err)
-	t.Cleanup(func() { check(t, s.Close()) })
-	file, err := os.ReadFile(filepath.Join(dir, "admin.token"))
-	check(t, err)
-	admin := strings.TrimSpace(string(file))
-	create := connect.NewRequest(&weirv1.CreateTokenRequest{Role: "read"})
-	create.Header().Set("Authorization", "Bearer "+admin)
-	reader, err := weirv1connect.NewTokenServiceClient(http.DefaultClient, s.URL()).CreateToken(t.Context(), create)
-	check(t, err)
-
-	definitions := connect.NewRequest(&weirv1.DefineTablesRequest{Sql: "CREATE TABLE source (n INT) WITH ('connector' = 'postgres', " +
-		"'url' = '" + postgrestest.Shared(t).URL() + "', 'table' = 'missing', 'username' = 'ann');" +
-		"CREATE VIEW plain AS SELECT n FROM source /*+ OPTIONS('password' = 'in-the-hint') */ WHERE n > 0"})
-	definitions.Header().Set("Authorization", "Bearer "+admin)
-	_, err = weirv1connect.NewQueryServiceClient(http.DefaultClient, s.URL()).DefineTables(t.Context(), definitions)
-	check(t, err)
-
-	for token, hidden := range map[string]bool{admin: false, reader.Msg.GetBearer(): true} {
-		conn := dial(t, weirURL(s)+"&password="+token)
-		for _, sql := range []string{"SELECT definition FROM pg_views", "SELECT view_definition FROM information_schema.views", "SELECT pg_get_viewdef('plain')"} {
-			got := run(t.Context(), conn, sql).String()
-			if !strings.HasPrefix(got, " SELECT n FROM source") || strings.Contains(got, "in-the-hint") == hidden || strings.Contains(got, "connector") {
-				t.Errorf("%s with hidden = %t: got %s", sql, hidden, got)
-			}
-		}
-	}
 }

@@ -118,7 +118,7 @@ func (p *plan) misfitOf(ctx context.Context, reader *catalog.Pipeline) (string, 
 }
 
 func (p *plan) planScript(ctx context.Context, n *node) error {
-	intent := &deploy.Intent{Namespace: p.Namespace, Script: n.script, Rebuild: p.forced[n.GetName()], Follows: n.Dependent, NewViews: p.newViews, Feeds: p.feeders[n.GetName()]}
+	intent := &deploy.Intent{Namespace: p.Namespace, Script: n.script, Rebuild: p.forced[n.GetName()], Follows: n.Dependent, NewViews: p.newViews, Feeds: p.feeders[n.GetName()], Renames: p.Renames}
 	if !n.Dependent && p.Statement != nil {
 		intent.Statement, intent.Rebuild = p.Statement, intent.Rebuild || p.Statement.Force
 	}

@@ -32,9 +32,10 @@ const settleLimit = 2 * time.Minute
 // Run drives the active change sets while this node leads, until ctx is canceled. Every step is one catalog entry, so a new leader
 // continues where the previous one stopped.
 func (s *Service) Run(ctx context.Context) {
-	var recording sync.WaitGroup
-	defer recording.Wait()
-	recording.Go(func() { s.recordViews(ctx) })
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { s.recordViews(ctx) })
+	background.Go(func() { s.rollBackProjects(ctx) })
 	builds := map[key]*build{}
 	for interval := idleInterval; ; {
 		select {

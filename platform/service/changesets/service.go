@@ -58,7 +58,7 @@ type Request struct {
 	Namespace   string
 	Definitions []project.Definition
 	Pipelines   []project.Pipeline
-	// Renames contains the new names of tables and views by their old ones. Definitions drops the one and creates the other.
+	// Renames contains the new names of tables and views by their old ones. Definitions or Pipelines drop the one and create the other.
 	Renames map[string]string
 	// Cascade accepts that a dependent which cannot follow keeps its previous definition.
 	Cascade bool

@@ -55,8 +55,10 @@ func (x *execution) createView(ctx context.Context, d *frontend.Definition) erro
 		return nil
 	case p != nil:
 		name = p.Name
-	case len(name) > maxPipelineName:
-		name = withDigest(name, name)
+	default:
+		if name, err = x.pipelineNameFor(ctx, name); err != nil {
+			return err
+		}
 	}
 	s, err := x.scriptOf(d, name, v.String(), len(v.Text))
 	if err != nil {

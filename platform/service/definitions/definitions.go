@@ -115,6 +115,8 @@ func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n in
 	run := kinds[d.Kind].create
 	if d.Verb == "DROP" {
 		run = kinds[d.Kind].drop
+	} else if d.Verb == "ALTER" {
+		run = (*execution).renameView
 	}
 	return 1, x.changes.Retry(ctx, func() error { return run(x, ctx, d) })
 }

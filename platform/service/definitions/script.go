@@ -63,11 +63,15 @@ func (x *execution) scriptOf(d *frontend.Definition, pipeline, statement string,
 		}
 	}
 	b.WriteString(statement)
-	s := &script{pipeline: pipeline, heading: fmt.Sprintf("%s%.16s", heading, jobgraph.DigestOf([]byte(b.String())))}
+	s := &script{pipeline: pipeline, heading: headingOf(b.String())}
 	s.text = fmt.Sprintf("%s\nSET '%s' = '%s';\n%s", s.heading, nameSetting, pipeline, b.String())
 	s.verbatim = syntax.Span{From: len(s.text) - verbatim, To: len(s.text)}
 	s.text += ";\n"
 	return s, nil
+}
+
+func headingOf(statements string) string {
+	return fmt.Sprintf("%s%.16s", heading, jobgraph.DigestOf([]byte(statements)))
 }
 
 // locate moves the problems in an error from the pipeline's script to the user's.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/support/spill"
@@ -68,8 +69,7 @@ func (all outputs) fold() error {
 // close deletes the rows.
 func (all outputs) close() {
 	for _, o := range all {
-		o.changes.Close()
-		o.rows.Close()
+		o.close()
 	}
 }
 
@@ -147,11 +147,20 @@ func (r *execution) openOutputs(g *jobgraph.Graph) outputs {
 }
 
 func (r *execution) open(name string, o *output) {
-	ctx := r.SpillContext()
-	o.changes, o.rows = spool.New(ctx), spill.NewBuffer(ctx, countedRowSchema)
+	o.open(r.SpillContext())
 	if o.whole = r.Plan.Backfill && (o.view != "" || slices.Contains(r.Plan.Rewritten, name)); r.readViews[o.view] {
 		o.format = packed.New(o.schema)
 	}
+}
+
+// open prepares the output for a replay. The caller must close it.
+func (o *output) open(ctx *operator.Context) {
+	o.changes, o.rows = spool.New(ctx), spill.NewBuffer(ctx, countedRowSchema)
+}
+
+func (o *output) close() {
+	o.changes.Close()
+	o.rows.Close()
 }
 
 // add records a change. The key is used only with upserts.

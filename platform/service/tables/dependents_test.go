@@ -195,3 +195,27 @@ func TestAnotherStatementCancelsAReplacement(t *testing.T) {
 	u.wants("DROP MATERIALIZED VIEW total", "dropped materialized view total")
 	u.contains(<-second, "the previous definitions remain")
 }
+
+func TestARenamedMaterializedViewKeepsItsStateAndReaders(t *testing.T) {
+	u, address := withSales(t)
+	const query = " AS SELECT city, SUM(net) AS n FROM sales GROUP BY city"
+	u.wants(soldTable+"; CREATE MATERIALIZED VIEW totals"+query+`; CREATE INDEX by_n ON totals (n);
+		CREATE MATERIALIZED VIEW best AS SELECT MAX(totals.n) AS n FROM totals; CREATE VIEW plain AS SELECT SUM(n) AS n FROM totals`, "created view plain")
+	u.await("SELECT * FROM best", "n\n100")
+	u.weir("topic", "update", "sold", "--max-age", "100ms") // nothing can be recomputed
+	u.await("SELECT COUNT(*) AS n FROM sales", "n\n0")
+	u.weir("topic", "update", "sold", "--max-age", "1h")
+
+	u.wants("ALTER MATERIALIZED VIEW totals RENAME TO plain", "already exists")
+	u.wants("ALTER MATERIALIZED VIEW totals RENAME TO sums", "renamed materialized view totals to sums\nupdated view plain\nupdated pipeline best")
+	u.publish(`{"city":"Oslo","net":5}`)
+	u.await("SELECT best.n, plain.n AS total FROM best, plain", "105 115")
+	u.wants("SHOW INDEXES", "by_n sums")
+	u.wants("CREATE MATERIALIZED VIEW sums"+query, "is unchanged")
+	u.wants("CREATE MATERIALIZED VIEW totals AS SELECT MIN(n) AS n FROM sums", "created materialized view totals")
+	if _, err := connectWithCache(t, address).Exec(t.Context(), "alter materialized view public.sums rename to cities"); err != nil {
+		t.Fatal(err)
+	}
+	u.publish(`{"city":"Rome","net":1}`, `{"city":"Oslo","net":1}`)
+	u.await("SELECT totals.n, best.n AS most FROM totals, best", "11 106")
+}

@@ -102,10 +102,13 @@ func (s *statementTrial) change(v *modelView) {
 	case choice == 0:
 		s.views = slices.DeleteFunc(s.views, func(other *modelView) bool { return other == v || other.dependsOn(v) })
 		s.run(fmt.Sprint("DROP ", v.kind(), " ", v.name, " CASCADE"), strings.ToLower("dropped "+v.kind()+" "+v.name))
-	case choice <= 2 && !v.materialized:
+	case choice <= 2:
 		old := v.name
 		v.name = s.newName()
-		s.run("ALTER VIEW "+old+" RENAME TO "+v.name, "renamed view")
+		s.run(fmt.Sprint("ALTER ", v.kind(), " ", old, " RENAME TO ", v.name), strings.ToLower("renamed "+v.kind()))
+		for _, other := range s.views {
+			s.awaitValue(other)
+		}
 		fallthrough // the dependents have to follow under the new name
 	default:
 		v.constant, v.sqlType = v.constant+1, []string{"BIGINT", "DOUBLE", "INT"}[s.IntN(3)]

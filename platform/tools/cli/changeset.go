@@ -133,7 +133,7 @@ func (a *app) awaitChangeSet(ctx context.Context, c *clients, id uint64) (*weirv
 	case set.GetState() != changeSetApplied:
 		return set, fail(ExitFailure, fmt.Errorf("change set %d was not applied: %s", id, orDefault(set.GetError(), "it was canceled")), "the previous objects are still in effect")
 	case set.GetError() != "":
-		return set, fail(ExitFailure, fmt.Errorf("change set %d has switched, but %s", id, set.GetError()), "fix the cause and apply the project again, or run weir rollback")
+		return set, fail(ExitFailure, fmt.Errorf("change set %d has switched, but %s", id, set.GetError()), "fix the cause and apply the project again; weir changeset list shows whether it was rolled back automatically")
 	}
 	a.confirm("applied change set %d", id)
 	return set, nil

@@ -7,6 +7,7 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -20,7 +21,9 @@ var someConnectors = []connector.Connector{
 }
 
 // fakeConnectors implements ConnectorService.
-type fakeConnectors struct{}
+type fakeConnectors struct {
+	weirv1connect.UnimplementedConnectorServiceHandler
+}
 
 func (fakeConnectors) TryConnectors(_ context.Context, r *connect.Request[weirv1.TryConnectorsRequest]) (*connect.Response[weirv1.TryConnectorsResponse], error) {
 	if strings.Contains(r.Msg.GetFile(), "sorces") {

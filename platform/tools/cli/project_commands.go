@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	projects "github.com/weirstream/weir/platform/plan/project"
 )
 
 // deployFlags are the flags of weir diff, weir apply and weir rollback.
@@ -169,6 +170,9 @@ func (d *deployment) previous(ctx context.Context) (uint64, error) {
 	applied := slices.DeleteFunc(r.Msg.GetChangeSets(), func(set *weirv1.ChangeSet) bool { return set.GetState() != changeSetApplied })
 	if len(applied) < 2 {
 		return 0, fail(ExitRefused, fmt.Errorf("project %s has no earlier change set in namespace %s", name, d.namespace), "weir changeset list shows the history")
+	}
+	if applied[0].GetBy() == projects.AutomaticRollback {
+		return 0, fail(ExitRefused, fmt.Errorf("change set %d has already rolled back project %s automatically", applied[0].GetId(), name), "to restore another change set, add --to ID")
 	}
 	return applied[1].GetId(), nil
 }

@@ -34,6 +34,17 @@ func (p *parser) alter(from Span, view bool) Statement {
 	return a
 }
 
+// alterMaterialized reads the rest of ALTER MATERIALIZED VIEW.
+func (p *parser) alterMaterialized(from Span) Statement {
+	a := &Alter{View: true, Materialized: true, IfPresent: p.eat("IF", "EXISTS"), Name: p.tablePath("a materialized view")}
+	if !p.eat("RENAME", "TO") {
+		panic(p.unexpected("RENAME TO"))
+	}
+	a.Change = &Rename{To: p.renameTarget(a.Name)}
+	a.Span = from.to(p.last())
+	return a
+}
+
 // column skips the word COLUMN, which other dialects put before a column's name.
 func (p *parser) column() {
 	if next := p.ahead(1); p.is("COLUMN") && (next.kind == quoted || next.kind == word && p.ahead(2).kind == word) {

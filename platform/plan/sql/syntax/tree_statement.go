@@ -107,10 +107,10 @@ type (
 	// Alter changes a table, or a view.
 	Alter struct {
 		sentence
-		View      bool
-		Name      []Name
-		IfPresent bool
-		Change    Change
+		View, Materialized bool
+		Name               []Name
+		IfPresent          bool
+		Change             Change
 	}
 	// Look is SHOW or DESCRIBE: it lists TABLES, FUNCTIONS or a table's COLUMNS, or its CREATE statement.
 	Look struct {

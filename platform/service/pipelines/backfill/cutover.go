@@ -133,7 +133,7 @@ func (s *Service) upgrade(ctx context.Context, p, old *catalog.Pipeline, staging
 	if err != nil {
 		return err
 	}
-	if staging, err = clone(staging); err != nil {
+	if staging, err = staging.Clone(); err != nil {
 		return err
 	}
 	for _, o := range staging.Operators() {

@@ -85,7 +85,7 @@ func (s *Service) Abandon(ctx context.Context, p *catalog.Pipeline) error {
 
 // StageNew returns the staging graph of a new pipeline without sinks. Its sources report when they have read their backlog.
 func StageNew(g *jobgraph.Graph) (*StagingGraph, error) {
-	staging, err := clone(g)
+	staging, err := g.Clone()
 	if err != nil {
 		return nil, err
 	}

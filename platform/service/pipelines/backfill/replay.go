@@ -23,7 +23,7 @@ func WithWatermarksOf(ctx context.Context, blobs blob.Store, g, original *jobgra
 	if progress.watermarks, err = WatermarksIn(ctx, blobs, m); err != nil {
 		return nil, err
 	}
-	if limited, err = clone(g); err != nil {
+	if limited, err = g.Clone(); err != nil {
 		return nil, err
 	}
 	for _, o := range limited.Operators() {

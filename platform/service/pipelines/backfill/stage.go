@@ -56,7 +56,7 @@ type StagingGraph struct {
 
 // Stage returns the two graphs of a backfill that runs g. The final one also has the operators that emit the differences.
 func Stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (final *jobgraph.Graph, staging *StagingGraph, err error) {
-	if final, err = clone(g); err != nil {
+	if final, err = g.Clone(); err != nil {
 		return nil, nil, err
 	}
 	staging, err = stage(final, original, plan, progress)
@@ -65,7 +65,7 @@ func Stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (final *
 
 // stage returns the staging graph for g, and turns g into the final graph.
 func stage(g, original *jobgraph.Graph, plan *Plan, progress *Progress) (*StagingGraph, error) {
-	staging, err := clone(g)
+	staging, err := g.Clone()
 	if err != nil {
 		return nil, err
 	}
@@ -129,15 +129,6 @@ func (s *StagingGraph) equals(running *jobgraph.Graph) bool {
 	return err == nil && digest == s.Digest
 }
 
-func clone(g *jobgraph.Graph) (*jobgraph.Graph, error) {
-	b, err := jobgraph.Encode(g)
-	if err != nil {
-		return nil, err
-	}
-	out := &jobgraph.Graph{}
-	return out, json.Unmarshal(b, out)
-}
-
 func stageSource(o *jobgraph.Operator, original string) error {
 	return physical.Edit(o, func(c *source.Config) error {
 		c.Until = &source.Until{Source: original}
@@ -168,7 +159,7 @@ func stageSink(o *jobgraph.Operator, topic string) error {
 
 // holdAt returns a staging graph that proceeds up to the given progress of the original pipeline.
 func holdAt(staging *jobgraph.Graph, progress *Progress) (*StagingGraph, error) {
-	g, err := clone(staging)
+	g, err := staging.Clone()
 	if err != nil {
 		return nil, err
 	}

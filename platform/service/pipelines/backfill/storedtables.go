@@ -41,7 +41,7 @@ func withStoredTables(original *jobgraph.Graph, tables map[string]*source.Stored
 	if len(tables) == 0 {
 		return original, nil
 	}
-	g, err := clone(original)
+	g, err := original.Clone()
 	if err != nil {
 		return nil, err
 	}

@@ -166,7 +166,7 @@ func (p *plan) sign(ctx context.Context, c *catalog.ApplyPipeline) {
 		c.By = migrationAuthor
 		return
 	}
-	c.Alike = p.old != nil && p.savepoint == nil && jobgraph.Alike(p.oldGraph, p.Graph, registry.HotSwap())
+	c.Alike = p.old != nil && p.savepoint == nil && !p.readsRenamed && jobgraph.Alike(p.oldGraph, p.Graph, registry.HotSwap())
 }
 
 // storePlan stores a graph together with the file and the plan that it was built from. The caller holds naming until the catalog

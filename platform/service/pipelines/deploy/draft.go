@@ -71,6 +71,8 @@ type Intent struct {
 	NewViews map[string]bool
 	// Feeds is set if another pipeline is built from its views before the switch.
 	Feeds bool
+	// Renames contains the new names of the tables and views that the change set renames.
+	Renames map[string]string
 	// Statement is set if a SQL statement defines the pipeline.
 	Statement *Statement
 }
@@ -132,6 +134,9 @@ func (d *Draft) compareIntent(ctx context.Context, in *Intent, r *weirv1.ApplyPi
 	}
 	if definition.namespace != in.Namespace {
 		return nil, misplaced(definition.compiled, definition.compiled.Namespace.Pos, "remove the namespace from the file", "the file is for namespace %s, but the change set is for %s", definition.namespace, in.Namespace)
+	}
+	if definition, err = definition.afterRenames(in.Renames); err != nil {
+		return nil, err
 	}
 	if definition.old != nil && (definition.spec != definition.old.Current.Spec || r.GetBackfill()) {
 		if definition, err = d.afterBackfill(ctx, definition); err != nil {

@@ -44,7 +44,9 @@ type definition struct {
 type baseline struct {
 	old      *catalog.Pipeline // the existing pipeline, or nil
 	oldGraph *jobgraph.Graph   // that of the savepoint, or else that of the existing pipeline
-	pending  bool              // the last backfill of the existing pipeline has not yet updated its sinks
+	// readsRenamed is set if oldGraph has the new names of views, which the running tasks read under their old ones.
+	readsRenamed bool
+	pending      bool // the last backfill of the existing pipeline has not yet updated its sinks
 
 	savepoint *catalog.Savepoint // to start from, or nil
 	saved     *snapshot.Manifest
