@@ -8,13 +8,15 @@ import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
 import type { LocalModule, Problem } from "./pipeline_pb";
 import { file_weir_v1_pipeline } from "./pipeline_pb";
+import type { ShadowRun } from "./shadow_pb";
+import { file_weir_v1_shadow } from "./shadow_pb";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
  * Describes the file weir/v1/changeset.proto.
  */
 export const file_weir_v1_changeset: GenFile = /*@__PURE__*/
-  fileDesc("Chd3ZWlyL3YxL2NoYW5nZXNldC5wcm90bxIHd2Vpci52MSLqAQoHUHJvamVjdBIMCgRuYW1lGAEgASgJEiMKBWZpbGVzGAIgAygLMhQud2Vpci52MS5Qcm9qZWN0RmlsZRIlCgZ0b3BpY3MYAyADKAsyFS53ZWlyLnYxLlByb2plY3RUb3BpYxIPCgdzZWNyZXRzGAQgAygJEj0KD21vZHVsZV92ZXJzaW9ucxgFIAMoCzIkLndlaXIudjEuUHJvamVjdC5Nb2R1bGVWZXJzaW9uc0VudHJ5GjUKE01vZHVsZVZlcnNpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASIpCgtQcm9qZWN0RmlsZRIMCgRwYXRoGAEgASgJEgwKBHRleHQYAiABKAkiVwoMUHJvamVjdFRvcGljEgwKBG5hbWUYASABKAkSEgoKcGFydGl0aW9ucxgCIAEoDRISCgptYXhfYWdlX21zGAMgASgEEhEKCW1heF9ieXRlcxgEIAEoBCJgCgpEZXBsb3ltZW50EiEKB3Byb2plY3QYASABKAsyEC53ZWlyLnYxLlByb2plY3QSDwoHcmVzdG9yZRgCIAEoBBIPCgdyZWJ1aWxkGAMgAygJEg0KBWFkb3B0GAQgASgIIokDCgxPYmplY3RDaGFuZ2USDAoEa2luZBgBIAEoCRIMCgRuYW1lGAIgASgJEi4KB291dGNvbWUYAyABKA4yHS53ZWlyLnYxLk9iamVjdENoYW5nZS5PdXRjb21lEgwKBGZpbGUYBCABKAkSDwoHZGV0YWlscxgFIAMoCRIOCgZsb3NzZXMYBiADKAkSIgoId2FybmluZ3MYByADKAsyEC53ZWlyLnYxLlByb2JsZW0SIgoIcHJvYmxlbXMYCCADKAsyEC53ZWlyLnYxLlByb2JsZW0SEQoJZGVwZW5kZW50GAkgASgIIqIBCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIVChFPVVRDT01FX1VOQ0hBTkdFRBABEhMKD09VVENPTUVfQ1JFQVRFRBACEhMKD09VVENPTUVfVVBEQVRFRBADEhMKD09VVENPTUVfUkVCVUlMVBAEEhMKD09VVENPTUVfRFJPUFBFRBAFEhMKD09VVENPTUVfUkVGVVNFRBAGIn8KFFBsYW5DaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRInCgpkZXBsb3ltZW50GAIgASgLMhMud2Vpci52MS5EZXBsb3ltZW50EisKDWxvY2FsX21vZHVsZXMYAyADKAsyFC53ZWlyLnYxLkxvY2FsTW9kdWxlIk8KFVBsYW5DaGFuZ2VTZXRSZXNwb25zZRImCgdvYmplY3RzGAEgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2USDgoGZGlnZXN0GAIgASgJInoKFUFwcGx5Q2hhbmdlU2V0UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSJwoKZGVwbG95bWVudBgCIAEoCzITLndlaXIudjEuRGVwbG95bWVudBIOCgZkaWdlc3QYAyABKAkSFQoNYWNjZXB0X2xvc3NlcxgEIAMoCSJAChZBcHBseUNoYW5nZVNldFJlc3BvbnNlEiYKCmNoYW5nZV9zZXQYASABKAsyEi53ZWlyLnYxLkNoYW5nZVNldCLlAQoJQ2hhbmdlU2V0EgoKAmlkGAEgASgEEg8KB3Byb2plY3QYAiABKAkSDQoFc3RhdGUYAyABKAkSCgoCYnkYBCABKAkSKwoHY3JlYXRlZBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKQoFc2luY2UYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWVycm9yGAcgASgJEhEKCXdhaXRzX2ZvchgIIAEoCRImCgdvYmplY3RzGAkgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2UiXAoPU3RvcmVkQ2hhbmdlU2V0EiEKB3Byb2plY3QYASABKAsyEC53ZWlyLnYxLlByb2plY3QSJgoHb2JqZWN0cxgCIAMoCzIVLndlaXIudjEuT2JqZWN0Q2hhbmdlIjsKFUxpc3RDaGFuZ2VTZXRzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDwoHcHJvamVjdBgCIAEoCSJBChZMaXN0Q2hhbmdlU2V0c1Jlc3BvbnNlEicKC2NoYW5nZV9zZXRzGAEgAygLMhIud2Vpci52MS5DaGFuZ2VTZXQiNAoTR2V0Q2hhbmdlU2V0UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSCgoCaWQYAiABKAQiPgoUR2V0Q2hhbmdlU2V0UmVzcG9uc2USJgoKY2hhbmdlX3NldBgBIAEoCzISLndlaXIudjEuQ2hhbmdlU2V0IjcKFkNhbmNlbENoYW5nZVNldFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgoKAmlkGAIgASgEIhkKF0NhbmNlbENoYW5nZVNldFJlc3BvbnNlMrUDChBDaGFuZ2VTZXRTZXJ2aWNlEk4KDVBsYW5DaGFuZ2VTZXQSHS53ZWlyLnYxLlBsYW5DaGFuZ2VTZXRSZXF1ZXN0Gh4ud2Vpci52MS5QbGFuQ2hhbmdlU2V0UmVzcG9uc2USUQoOQXBwbHlDaGFuZ2VTZXQSHi53ZWlyLnYxLkFwcGx5Q2hhbmdlU2V0UmVxdWVzdBofLndlaXIudjEuQXBwbHlDaGFuZ2VTZXRSZXNwb25zZRJWCg5MaXN0Q2hhbmdlU2V0cxIeLndlaXIudjEuTGlzdENoYW5nZVNldHNSZXF1ZXN0Gh8ud2Vpci52MS5MaXN0Q2hhbmdlU2V0c1Jlc3BvbnNlIgOQAgESUAoMR2V0Q2hhbmdlU2V0Ehwud2Vpci52MS5HZXRDaGFuZ2VTZXRSZXF1ZXN0Gh0ud2Vpci52MS5HZXRDaGFuZ2VTZXRSZXNwb25zZSIDkAIBElQKD0NhbmNlbENoYW5nZVNldBIfLndlaXIudjEuQ2FuY2VsQ2hhbmdlU2V0UmVxdWVzdBogLndlaXIudjEuQ2FuY2VsQ2hhbmdlU2V0UmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp, file_weir_v1_pipeline]);
+  fileDesc("Chd3ZWlyL3YxL2NoYW5nZXNldC5wcm90bxIHd2Vpci52MSKXAgoHUHJvamVjdBIMCgRuYW1lGAEgASgJEiMKBWZpbGVzGAIgAygLMhQud2Vpci52MS5Qcm9qZWN0RmlsZRIlCgZ0b3BpY3MYAyADKAsyFS53ZWlyLnYxLlByb2plY3RUb3BpYxIPCgdzZWNyZXRzGAQgAygJEj0KD21vZHVsZV92ZXJzaW9ucxgFIAMoCzIkLndlaXIudjEuUHJvamVjdC5Nb2R1bGVWZXJzaW9uc0VudHJ5EisKCXNjaGVkdWxlcxgGIAMoCzIYLndlaXIudjEuUHJvamVjdFNjaGVkdWxlGjUKE01vZHVsZVZlcnNpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJgCg9Qcm9qZWN0U2NoZWR1bGUSDAoEbmFtZRgBIAEoCRIQCgh3b3JrZmxvdxgCIAEoCRIMCgRjcm9uGAMgASgJEhEKCXRpbWVfem9uZRgEIAEoCRIMCgRqc29uGAUgASgJIikKC1Byb2plY3RGaWxlEgwKBHBhdGgYASABKAkSDAoEdGV4dBgCIAEoCSJXCgxQcm9qZWN0VG9waWMSDAoEbmFtZRgBIAEoCRISCgpwYXJ0aXRpb25zGAIgASgNEhIKCm1heF9hZ2VfbXMYAyABKAQSEQoJbWF4X2J5dGVzGAQgASgEImAKCkRlcGxveW1lbnQSIQoHcHJvamVjdBgBIAEoCzIQLndlaXIudjEuUHJvamVjdBIPCgdyZXN0b3JlGAIgASgEEg8KB3JlYnVpbGQYAyADKAkSDQoFYWRvcHQYBCABKAgirgMKDE9iamVjdENoYW5nZRIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSLgoHb3V0Y29tZRgDIAEoDjIdLndlaXIudjEuT2JqZWN0Q2hhbmdlLk91dGNvbWUSDAoEZmlsZRgEIAEoCRIPCgdkZXRhaWxzGAUgAygJEg4KBmxvc3NlcxgGIAMoCRIiCgh3YXJuaW5ncxgHIAMoCzIQLndlaXIudjEuUHJvYmxlbRIiCghwcm9ibGVtcxgIIAMoCzIQLndlaXIudjEuUHJvYmxlbRIRCglkZXBlbmRlbnQYCSABKAgSIwoHcHJldmlldxgKIAEoCzISLndlaXIudjEuU2hhZG93UnVuIqIBCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIVChFPVVRDT01FX1VOQ0hBTkdFRBABEhMKD09VVENPTUVfQ1JFQVRFRBACEhMKD09VVENPTUVfVVBEQVRFRBADEhMKD09VVENPTUVfUkVCVUlMVBAEEhMKD09VVENPTUVfRFJPUFBFRBAFEhMKD09VVENPTUVfUkVGVVNFRBAGIn8KFFBsYW5DaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRInCgpkZXBsb3ltZW50GAIgASgLMhMud2Vpci52MS5EZXBsb3ltZW50EisKDWxvY2FsX21vZHVsZXMYAyADKAsyFC53ZWlyLnYxLkxvY2FsTW9kdWxlIk8KFVBsYW5DaGFuZ2VTZXRSZXNwb25zZRImCgdvYmplY3RzGAEgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2USDgoGZGlnZXN0GAIgASgJIlUKF1ByZXZpZXdDaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRInCgpkZXBsb3ltZW50GAIgASgLMhMud2Vpci52MS5EZXBsb3ltZW50IkIKGFByZXZpZXdDaGFuZ2VTZXRSZXNwb25zZRImCgdvYmplY3RzGAEgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2UiegoVQXBwbHlDaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRInCgpkZXBsb3ltZW50GAIgASgLMhMud2Vpci52MS5EZXBsb3ltZW50Eg4KBmRpZ2VzdBgDIAEoCRIVCg1hY2NlcHRfbG9zc2VzGAQgAygJIkAKFkFwcGx5Q2hhbmdlU2V0UmVzcG9uc2USJgoKY2hhbmdlX3NldBgBIAEoCzISLndlaXIudjEuQ2hhbmdlU2V0IuUBCglDaGFuZ2VTZXQSCgoCaWQYASABKAQSDwoHcHJvamVjdBgCIAEoCRINCgVzdGF0ZRgDIAEoCRIKCgJieRgEIAEoCRIrCgdjcmVhdGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgVzaW5jZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFZXJyb3IYByABKAkSEQoJd2FpdHNfZm9yGAggASgJEiYKB29iamVjdHMYCSADKAsyFS53ZWlyLnYxLk9iamVjdENoYW5nZSJxCg9TdG9yZWRDaGFuZ2VTZXQSIQoHcHJvamVjdBgBIAEoCzIQLndlaXIudjEuUHJvamVjdBImCgdvYmplY3RzGAIgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2USEwoLdW5zY2hlZHVsZWQYAyADKAkiOwoVTGlzdENoYW5nZVNldHNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdwcm9qZWN0GAIgASgJIkEKFkxpc3RDaGFuZ2VTZXRzUmVzcG9uc2USJwoLY2hhbmdlX3NldHMYASADKAsyEi53ZWlyLnYxLkNoYW5nZVNldCI0ChNHZXRDaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIKCgJpZBgCIAEoBCI+ChRHZXRDaGFuZ2VTZXRSZXNwb25zZRImCgpjaGFuZ2Vfc2V0GAEgASgLMhIud2Vpci52MS5DaGFuZ2VTZXQiNwoWQ2FuY2VsQ2hhbmdlU2V0UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSCgoCaWQYAiABKAQiGQoXQ2FuY2VsQ2hhbmdlU2V0UmVzcG9uc2UiLAoXTGlzdERlcGVuZGVuY2llc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJIkIKGExpc3REZXBlbmRlbmNpZXNSZXNwb25zZRImCgVub2RlcxgBIAMoCzIXLndlaXIudjEuRGVwZW5kZW5jeU5vZGUiVwoORGVwZW5kZW5jeU5vZGUSCgoCaWQYASABKAkSDAoEa2luZBgCIAEoCRIMCgRuYW1lGAMgASgJEg8KB3Byb2plY3QYBCABKAkSDAoEdXNlcxgFIAMoCTLsBAoQQ2hhbmdlU2V0U2VydmljZRJOCg1QbGFuQ2hhbmdlU2V0Eh0ud2Vpci52MS5QbGFuQ2hhbmdlU2V0UmVxdWVzdBoeLndlaXIudjEuUGxhbkNoYW5nZVNldFJlc3BvbnNlElcKEFByZXZpZXdDaGFuZ2VTZXQSIC53ZWlyLnYxLlByZXZpZXdDaGFuZ2VTZXRSZXF1ZXN0GiEud2Vpci52MS5QcmV2aWV3Q2hhbmdlU2V0UmVzcG9uc2USUQoOQXBwbHlDaGFuZ2VTZXQSHi53ZWlyLnYxLkFwcGx5Q2hhbmdlU2V0UmVxdWVzdBofLndlaXIudjEuQXBwbHlDaGFuZ2VTZXRSZXNwb25zZRJWCg5MaXN0Q2hhbmdlU2V0cxIeLndlaXIudjEuTGlzdENoYW5nZVNldHNSZXF1ZXN0Gh8ud2Vpci52MS5MaXN0Q2hhbmdlU2V0c1Jlc3BvbnNlIgOQAgESUAoMR2V0Q2hhbmdlU2V0Ehwud2Vpci52MS5HZXRDaGFuZ2VTZXRSZXF1ZXN0Gh0ud2Vpci52MS5HZXRDaGFuZ2VTZXRSZXNwb25zZSIDkAIBElQKD0NhbmNlbENoYW5nZVNldBIfLndlaXIudjEuQ2FuY2VsQ2hhbmdlU2V0UmVxdWVzdBogLndlaXIudjEuQ2FuY2VsQ2hhbmdlU2V0UmVzcG9uc2USXAoQTGlzdERlcGVuZGVuY2llcxIgLndlaXIudjEuTGlzdERlcGVuZGVuY2llc1JlcXVlc3QaIS53ZWlyLnYxLkxpc3REZXBlbmRlbmNpZXNSZXNwb25zZSIDkAIBQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_google_protobuf_timestamp, file_weir_v1_pipeline, file_weir_v1_shadow]);
 
 /**
  * Project contains the desired definitions of all objects that a project owns.
@@ -50,6 +52,11 @@ export type Project = Message<"weir.v1.Project"> & {
    * @generated from field: map<string, string> module_versions = 5;
    */
   moduleVersions: { [key: string]: string };
+
+  /**
+   * @generated from field: repeated weir.v1.ProjectSchedule schedules = 6;
+   */
+  schedules: ProjectSchedule[];
 };
 
 /**
@@ -58,6 +65,51 @@ export type Project = Message<"weir.v1.Project"> & {
  */
 export const ProjectSchema: GenMessage<Project> = /*@__PURE__*/
   messageDesc(file_weir_v1_changeset, 0);
+
+/**
+ * ProjectSchedule starts a workflow at each time of a cron expression.
+ *
+ * @generated from message weir.v1.ProjectSchedule
+ */
+export type ProjectSchedule = Message<"weir.v1.ProjectSchedule"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * Its address, as NAMESPACE/NAME/ID.
+   *
+   * @generated from field: string workflow = 2;
+   */
+  workflow: string;
+
+  /**
+   * @generated from field: string cron = 3;
+   */
+  cron: string;
+
+  /**
+   * Defaults to UTC.
+   *
+   * @generated from field: string time_zone = 4;
+   */
+  timeZone: string;
+
+  /**
+   * The value of each start; empty for none.
+   *
+   * @generated from field: string json = 5;
+   */
+  json: string;
+};
+
+/**
+ * Describes the message weir.v1.ProjectSchedule.
+ * Use `create(ProjectScheduleSchema)` to create a new message.
+ */
+export const ProjectScheduleSchema: GenMessage<ProjectSchedule> = /*@__PURE__*/
+  messageDesc(file_weir_v1_changeset, 1);
 
 /**
  * ProjectFile is a SQL script if its path ends with .sql, and otherwise a pipeline file.
@@ -83,7 +135,7 @@ export type ProjectFile = Message<"weir.v1.ProjectFile"> & {
  * Use `create(ProjectFileSchema)` to create a new message.
  */
 export const ProjectFileSchema: GenMessage<ProjectFile> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 1);
+  messageDesc(file_weir_v1_changeset, 2);
 
 /**
  * @generated from message weir.v1.ProjectTopic
@@ -121,7 +173,7 @@ export type ProjectTopic = Message<"weir.v1.ProjectTopic"> & {
  * Use `create(ProjectTopicSchema)` to create a new message.
  */
 export const ProjectTopicSchema: GenMessage<ProjectTopic> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 2);
+  messageDesc(file_weir_v1_changeset, 3);
 
 /**
  * Deployment selects the definitions of a change set.
@@ -161,7 +213,7 @@ export type Deployment = Message<"weir.v1.Deployment"> & {
  * Use `create(DeploymentSchema)` to create a new message.
  */
 export const DeploymentSchema: GenMessage<Deployment> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 3);
+  messageDesc(file_weir_v1_changeset, 4);
 
 /**
  * ObjectChange describes what a change set does to an object.
@@ -170,7 +222,7 @@ export const DeploymentSchema: GenMessage<Deployment> = /*@__PURE__*/
  */
 export type ObjectChange = Message<"weir.v1.ObjectChange"> & {
   /**
-   * topic, table, view, function, model, catalog, pipeline or secret.
+   * topic, table, view, function, model, catalog, pipeline, schedule or secret.
    *
    * @generated from field: string kind = 1;
    */
@@ -223,6 +275,13 @@ export type ObjectChange = Message<"weir.v1.ObjectChange"> & {
    * @generated from field: bool dependent = 9;
    */
   dependent: boolean;
+
+  /**
+   * The stored rows of a pipeline that would change. Only PreviewChangeSet sets it.
+   *
+   * @generated from field: weir.v1.ShadowRun preview = 10;
+   */
+  preview?: ShadowRun | undefined;
 };
 
 /**
@@ -230,7 +289,7 @@ export type ObjectChange = Message<"weir.v1.ObjectChange"> & {
  * Use `create(ObjectChangeSchema)` to create a new message.
  */
 export const ObjectChangeSchema: GenMessage<ObjectChange> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 4);
+  messageDesc(file_weir_v1_changeset, 5);
 
 /**
  * @generated from enum weir.v1.ObjectChange.Outcome
@@ -276,7 +335,7 @@ export enum ObjectChange_Outcome {
  * Describes the enum weir.v1.ObjectChange.Outcome.
  */
 export const ObjectChange_OutcomeSchema: GenEnum<ObjectChange_Outcome> = /*@__PURE__*/
-  enumDesc(file_weir_v1_changeset, 4, 0);
+  enumDesc(file_weir_v1_changeset, 5, 0);
 
 /**
  * @generated from message weir.v1.PlanChangeSetRequest
@@ -303,7 +362,7 @@ export type PlanChangeSetRequest = Message<"weir.v1.PlanChangeSetRequest"> & {
  * Use `create(PlanChangeSetRequestSchema)` to create a new message.
  */
 export const PlanChangeSetRequestSchema: GenMessage<PlanChangeSetRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 5);
+  messageDesc(file_weir_v1_changeset, 6);
 
 /**
  * @generated from message weir.v1.PlanChangeSetResponse
@@ -329,7 +388,48 @@ export type PlanChangeSetResponse = Message<"weir.v1.PlanChangeSetResponse"> & {
  * Use `create(PlanChangeSetResponseSchema)` to create a new message.
  */
 export const PlanChangeSetResponseSchema: GenMessage<PlanChangeSetResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 6);
+  messageDesc(file_weir_v1_changeset, 7);
+
+/**
+ * @generated from message weir.v1.PreviewChangeSetRequest
+ */
+export type PreviewChangeSetRequest = Message<"weir.v1.PreviewChangeSetRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: weir.v1.Deployment deployment = 2;
+   */
+  deployment?: Deployment | undefined;
+};
+
+/**
+ * Describes the message weir.v1.PreviewChangeSetRequest.
+ * Use `create(PreviewChangeSetRequestSchema)` to create a new message.
+ */
+export const PreviewChangeSetRequestSchema: GenMessage<PreviewChangeSetRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_changeset, 8);
+
+/**
+ * @generated from message weir.v1.PreviewChangeSetResponse
+ */
+export type PreviewChangeSetResponse = Message<"weir.v1.PreviewChangeSetResponse"> & {
+  /**
+   * The plan, which also lists the unchanged pipelines that read a rebuilt view. With a refusal, nothing is previewed.
+   *
+   * @generated from field: repeated weir.v1.ObjectChange objects = 1;
+   */
+  objects: ObjectChange[];
+};
+
+/**
+ * Describes the message weir.v1.PreviewChangeSetResponse.
+ * Use `create(PreviewChangeSetResponseSchema)` to create a new message.
+ */
+export const PreviewChangeSetResponseSchema: GenMessage<PreviewChangeSetResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_changeset, 9);
 
 /**
  * @generated from message weir.v1.ApplyChangeSetRequest
@@ -365,7 +465,7 @@ export type ApplyChangeSetRequest = Message<"weir.v1.ApplyChangeSetRequest"> & {
  * Use `create(ApplyChangeSetRequestSchema)` to create a new message.
  */
 export const ApplyChangeSetRequestSchema: GenMessage<ApplyChangeSetRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 7);
+  messageDesc(file_weir_v1_changeset, 10);
 
 /**
  * @generated from message weir.v1.ApplyChangeSetResponse
@@ -384,7 +484,7 @@ export type ApplyChangeSetResponse = Message<"weir.v1.ApplyChangeSetResponse"> &
  * Use `create(ApplyChangeSetResponseSchema)` to create a new message.
  */
 export const ApplyChangeSetResponseSchema: GenMessage<ApplyChangeSetResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 8);
+  messageDesc(file_weir_v1_changeset, 11);
 
 /**
  * @generated from message weir.v1.ChangeSet
@@ -455,7 +555,7 @@ export type ChangeSet = Message<"weir.v1.ChangeSet"> & {
  * Use `create(ChangeSetSchema)` to create a new message.
  */
 export const ChangeSetSchema: GenMessage<ChangeSet> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 9);
+  messageDesc(file_weir_v1_changeset, 12);
 
 /**
  * StoredChangeSet is the format in which the server stores the contents of a change set.
@@ -472,6 +572,13 @@ export type StoredChangeSet = Message<"weir.v1.StoredChangeSet"> & {
    * @generated from field: repeated weir.v1.ObjectChange objects = 2;
    */
   objects: ObjectChange[];
+
+  /**
+   * The addresses of the workflows whose schedules it removes.
+   *
+   * @generated from field: repeated string unscheduled = 3;
+   */
+  unscheduled: string[];
 };
 
 /**
@@ -479,7 +586,7 @@ export type StoredChangeSet = Message<"weir.v1.StoredChangeSet"> & {
  * Use `create(StoredChangeSetSchema)` to create a new message.
  */
 export const StoredChangeSetSchema: GenMessage<StoredChangeSet> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 10);
+  messageDesc(file_weir_v1_changeset, 13);
 
 /**
  * @generated from message weir.v1.ListChangeSetsRequest
@@ -503,7 +610,7 @@ export type ListChangeSetsRequest = Message<"weir.v1.ListChangeSetsRequest"> & {
  * Use `create(ListChangeSetsRequestSchema)` to create a new message.
  */
 export const ListChangeSetsRequestSchema: GenMessage<ListChangeSetsRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 11);
+  messageDesc(file_weir_v1_changeset, 14);
 
 /**
  * @generated from message weir.v1.ListChangeSetsResponse
@@ -520,7 +627,7 @@ export type ListChangeSetsResponse = Message<"weir.v1.ListChangeSetsResponse"> &
  * Use `create(ListChangeSetsResponseSchema)` to create a new message.
  */
 export const ListChangeSetsResponseSchema: GenMessage<ListChangeSetsResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 12);
+  messageDesc(file_weir_v1_changeset, 15);
 
 /**
  * @generated from message weir.v1.GetChangeSetRequest
@@ -542,7 +649,7 @@ export type GetChangeSetRequest = Message<"weir.v1.GetChangeSetRequest"> & {
  * Use `create(GetChangeSetRequestSchema)` to create a new message.
  */
 export const GetChangeSetRequestSchema: GenMessage<GetChangeSetRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 13);
+  messageDesc(file_weir_v1_changeset, 16);
 
 /**
  * @generated from message weir.v1.GetChangeSetResponse
@@ -559,7 +666,7 @@ export type GetChangeSetResponse = Message<"weir.v1.GetChangeSetResponse"> & {
  * Use `create(GetChangeSetResponseSchema)` to create a new message.
  */
 export const GetChangeSetResponseSchema: GenMessage<GetChangeSetResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 14);
+  messageDesc(file_weir_v1_changeset, 17);
 
 /**
  * @generated from message weir.v1.CancelChangeSetRequest
@@ -581,7 +688,7 @@ export type CancelChangeSetRequest = Message<"weir.v1.CancelChangeSetRequest"> &
  * Use `create(CancelChangeSetRequestSchema)` to create a new message.
  */
 export const CancelChangeSetRequestSchema: GenMessage<CancelChangeSetRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 15);
+  messageDesc(file_weir_v1_changeset, 18);
 
 /**
  * @generated from message weir.v1.CancelChangeSetResponse
@@ -594,7 +701,88 @@ export type CancelChangeSetResponse = Message<"weir.v1.CancelChangeSetResponse">
  * Use `create(CancelChangeSetResponseSchema)` to create a new message.
  */
 export const CancelChangeSetResponseSchema: GenMessage<CancelChangeSetResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 16);
+  messageDesc(file_weir_v1_changeset, 19);
+
+/**
+ * @generated from message weir.v1.ListDependenciesRequest
+ */
+export type ListDependenciesRequest = Message<"weir.v1.ListDependenciesRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+};
+
+/**
+ * Describes the message weir.v1.ListDependenciesRequest.
+ * Use `create(ListDependenciesRequestSchema)` to create a new message.
+ */
+export const ListDependenciesRequestSchema: GenMessage<ListDependenciesRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_changeset, 20);
+
+/**
+ * @generated from message weir.v1.ListDependenciesResponse
+ */
+export type ListDependenciesResponse = Message<"weir.v1.ListDependenciesResponse"> & {
+  /**
+   * @generated from field: repeated weir.v1.DependencyNode nodes = 1;
+   */
+  nodes: DependencyNode[];
+};
+
+/**
+ * Describes the message weir.v1.ListDependenciesResponse.
+ * Use `create(ListDependenciesResponseSchema)` to create a new message.
+ */
+export const ListDependenciesResponseSchema: GenMessage<ListDependenciesResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_changeset, 21);
+
+/**
+ * DependencyNode is an object of a namespace.
+ *
+ * @generated from message weir.v1.DependencyNode
+ */
+export type DependencyNode = Message<"weir.v1.DependencyNode"> & {
+  /**
+   * Unique in the namespace.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * topic, secret, module, table, view, materialized view, function, model, catalog, pipeline or schedule.
+   *
+   * @generated from field: string kind = 2;
+   */
+  kind: string;
+
+  /**
+   * @generated from field: string name = 3;
+   */
+  name: string;
+
+  /**
+   * The project that owns it; empty if there is none.
+   *
+   * @generated from field: string project = 4;
+   */
+  project: string;
+
+  /**
+   * The IDs of the existing objects that it uses. A materialized view uses its pipeline.
+   *
+   * @generated from field: repeated string uses = 5;
+   */
+  uses: string[];
+};
+
+/**
+ * Describes the message weir.v1.DependencyNode.
+ * Use `create(DependencyNodeSchema)` to create a new message.
+ */
+export const DependencyNodeSchema: GenMessage<DependencyNode> = /*@__PURE__*/
+  messageDesc(file_weir_v1_changeset, 22);
 
 /**
  * ChangeSetService deploys projects. A change set changes several objects of a namespace in one step.
@@ -611,6 +799,17 @@ export const ChangeSetService: GenService<{
     methodKind: "unary";
     input: typeof PlanChangeSetRequestSchema;
     output: typeof PlanChangeSetResponseSchema;
+  },
+  /**
+   * PreviewChangeSet computes the results that a deployment would rebuild, and compares them with the stored rows. It deploys
+   * nothing. The project's modules must have been pushed.
+   *
+   * @generated from rpc weir.v1.ChangeSetService.PreviewChangeSet
+   */
+  previewChangeSet: {
+    methodKind: "unary";
+    input: typeof PreviewChangeSetRequestSchema;
+    output: typeof PreviewChangeSetResponseSchema;
   },
   /**
    * ApplyChangeSet starts a planned deployment, which continues without the client. GetChangeSet reports its progress.
@@ -649,6 +848,16 @@ export const ChangeSetService: GenService<{
     methodKind: "unary";
     input: typeof CancelChangeSetRequestSchema;
     output: typeof CancelChangeSetResponseSchema;
+  },
+  /**
+   * ListDependencies returns the dependency graph of a namespace.
+   *
+   * @generated from rpc weir.v1.ChangeSetService.ListDependencies
+   */
+  listDependencies: {
+    methodKind: "unary";
+    input: typeof ListDependenciesRequestSchema;
+    output: typeof ListDependenciesResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_weir_v1_changeset, 0);

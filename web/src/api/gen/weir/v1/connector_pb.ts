@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/connector.proto.
  */
 export const file_weir_v1_connector: GenFile = /*@__PURE__*/
-  fileDesc("Chd3ZWlyL3YxL2Nvbm5lY3Rvci5wcm90bxIHd2Vpci52MSI3ChRUcnlDb25uZWN0b3JzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEZmlsZRgCIAEoCSJkChVUcnlDb25uZWN0b3JzUmVzcG9uc2USIgoIcHJvYmxlbXMYASADKAsyEC53ZWlyLnYxLlByb2JsZW0SJwoGdHJpYWxzGAIgAygLMhcud2Vpci52MS5Db25uZWN0b3JUcmlhbCKlAQoOQ29ubmVjdG9yVHJpYWwSEAoIb3BlcmF0b3IYASABKAkSDAoEcm9sZRgCIAEoCRIRCgljb25uZWN0b3IYAyABKAkSDAoEcm93cxgGIAMoCRIPCgdwcm9ibGVtGAcgASgJEgwKBGhpbnQYCCABKAkSDgoGdGFyZ2V0GAkgASgJEg4KBnJlc3VsdBgKIAEoCUoECAQQBUoECAUQBlICYXRSA3NhdzJiChBDb25uZWN0b3JTZXJ2aWNlEk4KDVRyeUNvbm5lY3RvcnMSHS53ZWlyLnYxLlRyeUNvbm5lY3RvcnNSZXF1ZXN0Gh4ud2Vpci52MS5UcnlDb25uZWN0b3JzUmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_weir_v1_pipeline]);
+  fileDesc("Chd3ZWlyL3YxL2Nvbm5lY3Rvci5wcm90bxIHd2Vpci52MSI3ChRUcnlDb25uZWN0b3JzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEZmlsZRgCIAEoCSJkChVUcnlDb25uZWN0b3JzUmVzcG9uc2USIgoIcHJvYmxlbXMYASADKAsyEC53ZWlyLnYxLlByb2JsZW0SJwoGdHJpYWxzGAIgAygLMhcud2Vpci52MS5Db25uZWN0b3JUcmlhbCKlAQoOQ29ubmVjdG9yVHJpYWwSEAoIb3BlcmF0b3IYASABKAkSDAoEcm9sZRgCIAEoCRIRCgljb25uZWN0b3IYAyABKAkSDAoEcm93cxgGIAMoCRIPCgdwcm9ibGVtGAcgASgJEgwKBGhpbnQYCCABKAkSDgoGdGFyZ2V0GAkgASgJEg4KBnJlc3VsdBgKIAEoCUoECAQQBUoECAUQBlICYXRSA3NhdyJTChVEZXNjcmliZVNvdXJjZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEhEKCWNvbm5lY3RvchgCIAEoCRIUCgxvcHRpb25zX2pzb24YAyABKAkiLQoWRGVzY3JpYmVTb3VyY2VSZXNwb25zZRITCgtzY2hlbWFfanNvbhgBIAEoCTK1AQoQQ29ubmVjdG9yU2VydmljZRJOCg1UcnlDb25uZWN0b3JzEh0ud2Vpci52MS5UcnlDb25uZWN0b3JzUmVxdWVzdBoeLndlaXIudjEuVHJ5Q29ubmVjdG9yc1Jlc3BvbnNlElEKDkRlc2NyaWJlU291cmNlEh4ud2Vpci52MS5EZXNjcmliZVNvdXJjZVJlcXVlc3QaHy53ZWlyLnYxLkRlc2NyaWJlU291cmNlUmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_weir_v1_pipeline]);
 
 /**
  * @generated from message weir.v1.TryConnectorsRequest
@@ -127,6 +127,54 @@ export const ConnectorTrialSchema: GenMessage<ConnectorTrial> = /*@__PURE__*/
   messageDesc(file_weir_v1_connector, 2);
 
 /**
+ * @generated from message weir.v1.DescribeSourceRequest
+ */
+export type DescribeSourceRequest = Message<"weir.v1.DescribeSourceRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: string connector = 2;
+   */
+  connector: string;
+
+  /**
+   * The options of the source, as in a pipeline file.
+   *
+   * @generated from field: string options_json = 3;
+   */
+  optionsJson: string;
+};
+
+/**
+ * Describes the message weir.v1.DescribeSourceRequest.
+ * Use `create(DescribeSourceRequestSchema)` to create a new message.
+ */
+export const DescribeSourceRequestSchema: GenMessage<DescribeSourceRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_connector, 3);
+
+/**
+ * @generated from message weir.v1.DescribeSourceResponse
+ */
+export type DescribeSourceResponse = Message<"weir.v1.DescribeSourceResponse"> & {
+  /**
+   * An entry of the project's file of schemas.
+   *
+   * @generated from field: string schema_json = 1;
+   */
+  schemaJson: string;
+};
+
+/**
+ * Describes the message weir.v1.DescribeSourceResponse.
+ * Use `create(DescribeSourceResponseSchema)` to create a new message.
+ */
+export const DescribeSourceResponseSchema: GenMessage<DescribeSourceResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_connector, 4);
+
+/**
  * ConnectorService tests connections to external systems.
  *
  * @generated from service weir.v1.ConnectorService
@@ -142,6 +190,16 @@ export const ConnectorService: GenService<{
     methodKind: "unary";
     input: typeof TryConnectorsRequestSchema;
     output: typeof TryConnectorsResponseSchema;
+  },
+  /**
+   * DescribeSource returns the schema that a table without declared columns would have, for the offline tests of a project.
+   *
+   * @generated from rpc weir.v1.ConnectorService.DescribeSource
+   */
+  describeSource: {
+    methodKind: "unary";
+    input: typeof DescribeSourceRequestSchema;
+    output: typeof DescribeSourceResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_weir_v1_connector, 0);

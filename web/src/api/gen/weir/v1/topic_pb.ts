@@ -571,7 +571,7 @@ export const DeleteTopicRequestSchema: GenMessage<DeleteTopicRequest> = /*@__PUR
  */
 export type DeleteTopicResponse = Message<"weir.v1.DeleteTopicResponse"> & {
   /**
-   * About streams that were kept because this cluster does not own them.
+   * About objects that still use the topic, and streams that this cluster does not own.
    *
    * @generated from field: repeated string warnings = 1;
    */
