@@ -122,8 +122,8 @@ func (a *applying) attempt(ctx context.Context, exclusive bool) (err error) {
 		a.Deploy.Typing().Lock()
 		defer a.Deploy.Typing().Unlock()
 	}
-	if !sameDefinitions(p.before, a.Deploy.Catalog(), p.Namespace) {
-		return problem.Refuse(catalog.ErrStale, "the objects of namespace %s were changed concurrently; retry", p.Namespace)
+	if err := p.checkCurrent(ctx, slices.Concat(changes, reads), changes); err != nil {
+		return err
 	}
 	return a.begin(ctx, &catalog.ChangeSet{Namespace: p.Namespace, Project: p.project.GetName(), By: auth.From(ctx).ID, Changes: changes, Reads: reads, Topics: p.topics})
 }
@@ -134,19 +134,6 @@ func Refusal(objects []*weirv1.ObjectChange) *weirv1.ObjectChange {
 		return objects[at]
 	}
 	return nil
-}
-
-// sameDefinitions reports whether two versions of the catalog define the same objects in a namespace.
-func sameDefinitions(a, b *catalog.State, namespace string) bool {
-	versions := func(state *catalog.State) (out []string) {
-		for p := range state.Pipelines(namespace) {
-			if !p.Succeeded {
-				out = append(out, p.Name+" "+versionOf(p))
-			}
-		}
-		return out
-	}
-	return slices.Equal(slices.Collect(a.Tables(namespace)), slices.Collect(b.Tables(namespace))) && slices.Equal(versions(a), versions(b))
 }
 
 func (a *applying) createTopics(ctx context.Context) error {

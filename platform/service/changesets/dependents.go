@@ -46,9 +46,10 @@ func scriptOf(ctx context.Context, in *pipelines.Service, p *catalog.Pipeline) (
 
 // edges describes a pipeline in the dependency graph.
 type edges struct {
-	uses, views []catalog.Object
-	resources   []catalog.Object // the topics, secrets and modules that it uses
-	workflows   []string         // their types
+	uses, views  []catalog.Object
+	resources    []catalog.Object // the topics, secrets and modules that it uses
+	workflows    []string         // their types
+	hasFunctions bool             // stateful ones
 }
 
 // edgesOf returns the objects that a pipeline uses, and its materialized views. A finished pipeline without views uses nothing,
@@ -61,9 +62,7 @@ func (s *Service) edgesOf(ctx context.Context, in *pipelines.Service, p *catalog
 	if p.Job.State == catalog.JobFinished && len(u.Views()) == 0 {
 		return e, nil
 	}
-	for _, topic := range slices.Concat(u.Reads, u.Writes) {
-		e.resources = append(e.resources, catalog.ObjectOf(catalog.ObjectTopic, strings.TrimPrefix(topic, p.Namespace+"/")))
-	}
+	e.resources, e.hasFunctions = topicObjects(slices.Concat(u.Reads, u.Writes)), u.HasFunctions()
 	for _, secret := range u.Secrets {
 		e.resources = append(e.resources, catalog.ObjectOf(catalog.ObjectSecret, secret))
 	}
@@ -73,6 +72,15 @@ func (s *Service) edgesOf(ctx context.Context, in *pipelines.Service, p *catalog
 	copies, err := s.copiesOf(ctx, in, p)
 	e.uses, e.views, e.workflows = slices.Concat(copies, pipelines.ReadObjects(u.ViewReads)), pipelines.ViewObjects(u.Views()), u.Workflows
 	return e, err
+}
+
+// topicObjects converts keys of the form NAMESPACE/NAME.
+func topicObjects(keys []string) (objects []catalog.Object) {
+	for _, key := range keys {
+		_, name, _ := strings.Cut(key, "/")
+		objects = append(objects, catalog.ObjectOf(catalog.ObjectTopic, name))
+	}
+	return objects
 }
 
 // Dependents returns the plain views that use some objects, directly or through each other, and the pipelines that use any of those.

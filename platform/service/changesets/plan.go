@@ -30,8 +30,7 @@ const (
 // plan is the planning of one request, and its result.
 //
 // Invariants:
-//   - before is the only version of the real catalog that it reads, so the result is valid for as long as the definitions of the
-//     namespace do not change.
+//   - before is the only version of the real catalog that it reads, so the result is valid for as long as checkCurrent passes.
 //   - When a node is planned, the draft contains the new definitions of everything that it uses.
 //   - A node is planned only if it is requested, or uses something in changed. All other objects are not touched.
 type plan struct {

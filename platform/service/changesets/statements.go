@@ -36,7 +36,7 @@ func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChang
 		}
 		for _, pipeline := range r.Pipelines {
 			was, _ := cmp.Or(r.Basis, p.before).PipelineNamed(r.Namespace, pipeline.Name)
-			if is, _ := p.before.PipelineNamed(r.Namespace, pipeline.Name); versionOf(is) != versionOf(was) {
+			if is, _ := p.before.PipelineNamed(r.Namespace, pipeline.Name); !sameVersion(was, is) {
 				return errOutdated
 			}
 		}

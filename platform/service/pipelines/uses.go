@@ -56,6 +56,9 @@ type Source struct {
 // Views returns the views of the job graph, without their pipeline. The caller must not modify them.
 func (u *Uses) Views() []View { return u.views }
 
+// HasFunctions reports whether the job graph has stateful functions. Only UsesOf sets that.
+func (u *Uses) HasFunctions() bool { return len(u.types) > 0 }
+
 // Users names the pipelines that use a topic. Only pipelines in its namespace can do so.
 func (s *Service) Users(ctx context.Context, namespace, topic string) (topics.Users, error) {
 	var out topics.Users

@@ -3,15 +3,21 @@ package tables_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"connectrpc.com/connect"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/platform/base/backoff"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 )
 
 const soldTable = "CREATE TABLE sales (city STRING, net INT, gross INT) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json')"
@@ -218,4 +224,29 @@ func TestARenamedMaterializedViewKeepsItsStateAndReaders(t *testing.T) {
 	}
 	u.publish(`{"city":"Rome","net":1}`, `{"city":"Oslo","net":1}`)
 	u.await("SELECT totals.n, best.n AS most FROM totals, best", "11 106")
+}
+
+func TestUnrelatedDeploymentsDoNotStarveAStatement(t *testing.T) {
+	u, _ := withSales(t)
+	u.weir("topic", "create", "copies")
+	u.wants(soldTable, "created")
+	client := weirv1connect.NewPipelineServiceClient(http.DefaultClient, u.url)
+	ctx, cancel := context.WithCancel(t.Context())
+	var deployers sync.WaitGroup
+	defer deployers.Wait()
+	defer cancel()
+	for name := range 4 {
+		deployers.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				file := fmt.Sprintf("pipeline: p%d\ncheckpoint: {interval: %ds}\nsources: {in: {topic: sold, columns: 'net:int32'}}\nsinks: {out: {topic: copies, input: in}}", name, 1+i%2)
+				if _, err := client.ApplyPipeline(ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: file, Stopped: true, AllowDuplicates: true})); err != nil && ctx.Err() == nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	for i := range 20 {
+		u.wants(fmt.Sprintf("CREATE MATERIALIZED VIEW v%d AS SELECT SUM(net) AS n FROM sales; DROP MATERIALIZED VIEW v%[1]d", i), "dropped")
+	}
 }
