@@ -16,7 +16,9 @@ func lockFile(name string) (*os.File, error) {
 		return nil, err
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		f.Close()
+		if f.Close(); errors.Is(err, unix.EWOULDBLOCK) {
+			err = ErrInUse
+		}
 		return nil, err
 	}
 	return f, nil

@@ -95,8 +95,10 @@ func (n *node) claim() error {
 		return fmt.Errorf("cannot create the data directory: %w", err)
 	}
 	lock, err := lockFile(filepath.Join(n.options.DataDir, "lock"))
-	if err != nil {
-		return fmt.Errorf("%w: %s: %w; stop the other server or choose another --data-dir", ErrInUse, n.options.DataDir, err)
+	if errors.Is(err, ErrInUse) {
+		return fmt.Errorf("%w: %s; stop the other server or choose another --data-dir", err, n.options.DataDir)
+	} else if err != nil {
+		return fmt.Errorf("cannot lock the data directory: %w", err)
 	}
 	n.shutdown.add(stepDataDirLock, func() error { return unlockFile(lock) })
 	n.makeDirectoriesPrivate()

@@ -39,8 +39,10 @@ func RepairStreams(dataDir string, dryRun bool) ([]embednats.Repaired, error) {
 		return nil, fmt.Errorf("%s is not the data directory of a server with embedded NATS: %w", dataDir, err)
 	}
 	lock, err := lockFile(filepath.Join(dataDir, "lock"))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s: %w; stop the server first", ErrInUse, dataDir, err)
+	if errors.Is(err, ErrInUse) {
+		return nil, fmt.Errorf("%w: %s; stop the server first", err, dataDir)
+	} else if err != nil {
+		return nil, fmt.Errorf("cannot lock the data directory: %w", err)
 	}
 	repaired, err := embednats.Repair(dir, dryRun)
 	if missing != "" && err == nil {

@@ -57,7 +57,7 @@ var spec = connector.Spec{
 		{Name: "batch_rows", Type: connector.Number, Role: connector.RoleTuning, Default: "500", Doc: "The maximum number of rows per request."},
 		{Name: "batch_size", Type: connector.Size, Role: connector.RoleTuning, Default: "1MiB", Doc: "The maximum size of a request. A larger row is sent in a separate request."},
 		{Name: "timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "10s", Doc: "The response timeout."},
-		{Name: "retry_timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How long to retry a request. After this time, the job restarts and keeps retrying."},
+		{Name: "retry_timeout", Type: connector.Duration, Role: connector.RoleTuning, Default: "30s", Doc: "How long to retry a request, which also limits the wait for a Retry-After header. After this time, the job restarts and keeps retrying."},
 		{Name: connector.WaitForCheckpoint, Type: connector.Flag, Role: connector.RoleTuning, Default: "true", Doc: "Sends rows only after a checkpoint has stored them. " +
 			"Set it to false for the lowest latency, if repeated rows are harmless."},
 		formatoptions.NonFiniteField,

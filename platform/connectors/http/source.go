@@ -25,7 +25,7 @@ var sourceSpec = messaging.SourceSpec{
 		"With {after}, a restart or a failed request skips only the last 16,384 rows of the previous response.",
 	Fields: append([]connector.Field{
 		{Name: "url", Type: connector.Text, Role: connector.RoleSelection, Required: true, Doc: "The URL to read, such as https://example.com/orders?after={after}."},
-		{Name: "poll_interval", Type: connector.Duration, Role: connector.RoleProgress, Doc: "The polling interval. If omitted, the source reads server-sent events (text/event-stream)."},
+		{Name: "poll_interval", Type: connector.Duration, Role: connector.RoleProgress, Doc: "The polling interval. A Retry-After header delays the next request by up to 10 minutes. If omitted, the source reads server-sent events (text/event-stream)."},
 		{Name: "cursor_field", Type: connector.Text, Role: connector.RoleSelection, Default: "id", Doc: "The field whose value replaces {after}. The value is empty until the first row is read."},
 		{Name: "items", Type: connector.Text, Role: connector.RoleEncoding, Doc: "The field that contains the array of rows, if the response is an object. Use dots for nested fields."},
 		{Name: "token", Type: connector.Secret, Role: connector.RoleAccess, Doc: "A bearer token for the Authorization header."},

@@ -74,6 +74,8 @@ func (p *plan) planDefinitions(ctx context.Context, level []*node) error {
 			p.refuse(n, "choose another name", "pipeline %s already has a materialized view named %s", p.producerOf(n.id).GetName(), n.GetName())
 		case n.Dependent && n.definition.View && removed != "":
 			p.refuse(n, "", "it uses %s", nameOf(removed))
+		case n.Dependent && n.definition.View && p.hiddenTopic(n) != "":
+			p.refuse(n, "", "it reads topic %s, which the new object of that name would hide", p.hiddenTopic(n))
 		case n.definition.View:
 			if n.Dependent || n.stored == nil || p.usesChanged(n) { // enterDefinitions has marked an edited view
 				p.markChanged(n) // for the dependents in this level
@@ -92,6 +94,25 @@ func (p *plan) planDefinitions(ctx context.Context, level []*node) error {
 		}
 	}
 	return p.planViews(ctx, views)
+}
+
+// hiddenTopic returns a topic that a stored view reads without a table, and whose name the change set gives to other rows. It
+// returns an empty string if there is none.
+func (p *plan) hiddenTopic(view *node) string {
+	for _, o := range view.uses {
+		name := nameOf(o)
+		if _, isTopic := p.before.Topic(p.Namespace, name); !isTopic || !p.changed[o] {
+			continue
+		}
+		hides := !slices.ContainsFunc(p.providers[o], func(n *node) bool {
+			declaresTopic := slices.Contains(frontend.ParseSQL(nil, n.definition.Statement).Resources(), catalog.ObjectOf(catalog.ObjectTopic, name))
+			return n.stored != nil || slices.Contains(n.before, o) || declaresTopic
+		})
+		if hides && slices.Contains(frontend.ParseSQL(nil, view.stored.Statement).Uses(), o) { // and not only after a rename
+			return name
+		}
+	}
+	return ""
 }
 
 // isRewritten reports whether a dependent view refers to a renamed table.

@@ -141,6 +141,10 @@ func (p *plan) onlyAdds() bool {
 	return p.project == nil && !slices.ContainsFunc(p.nodes, func(n *node) bool {
 		_, isTopic := p.before.Topic(p.Namespace, n.GetName())
 		_, isPipeline := p.before.PipelineNamed(p.Namespace, n.GetName())
+		for _, view := range n.after {
+			_, hides := p.before.Topic(p.Namespace, nameOf(view))
+			isTopic = isTopic || hides
+		}
 		return n.stored != nil || isTopic || isPipeline && n.isPipeline()
 	})
 }

@@ -11,9 +11,20 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// BrokenViews describes the persistent plain views that a replacement of materialized views would make unreadable, each as
-// "view NAME (reason)".
+// BrokenViews describes the persistent plain views that a replacement of materialized views would make unreadable, or
+// would give other rows, each as "view NAME (reason)".
 func BrokenViews(state *catalog.State, namespace string, before, after []View) (broken []string) {
+	for i := range after {
+		name := after[i].Name
+		if _, isTopic := state.Topic(namespace, name); !isTopic || slices.ContainsFunc(before, func(v View) bool { return v.Name == name }) {
+			continue
+		}
+		for t := range state.Tables(namespace) {
+			if t.View && slices.Contains(frontend.ParseSQL(nil, t.Statement).Uses(), catalog.ObjectOf(catalog.ObjectTable, name)) {
+				broken = append(broken, fmt.Sprintf("view %s (it reads topic %s, which the new view of that name would hide)", t.Name, name))
+			}
+		}
+	}
 	for i := range before {
 		old := &before[i]
 		at := slices.IndexFunc(after, func(v View) bool { return v.Name == old.Name })

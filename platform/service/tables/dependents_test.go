@@ -217,6 +217,7 @@ func TestARenamedMaterializedViewKeepsItsStateAndReaders(t *testing.T) {
 	u.publish(`{"city":"Oslo","net":5}`)
 	u.await("SELECT best.n, plain.n AS total FROM best, plain", "105 115")
 	u.wants("SHOW INDEXES", "by_n sums")
+	u.contains(u.weir("pipeline", "rollback", "best"), "reads view totals, which no longer exists")
 	u.wants("CREATE MATERIALIZED VIEW sums"+query, "is unchanged")
 	u.wants("CREATE MATERIALIZED VIEW totals AS SELECT MIN(n) AS n FROM sums", "created materialized view totals")
 	if _, err := connectWithCache(t, address).Exec(t.Context(), "alter materialized view public.sums rename to cities"); err != nil {
@@ -249,4 +250,19 @@ func TestUnrelatedDeploymentsDoNotStarveAStatement(t *testing.T) {
 	for i := range 20 {
 		u.wants(fmt.Sprintf("CREATE MATERIALIZED VIEW v%d AS SELECT SUM(net) AS n FROM sales; DROP MATERIALIZED VIEW v%[1]d", i), "dropped")
 	}
+}
+
+func TestANewObjectDoesNotCaptureTheTopicOfAView(t *testing.T) {
+	u, _ := withSales(t)
+	u.wants(soldTable+"; CREATE VIEW nets AS SELECT SUM(net) AS n FROM sold; CREATE VIEW other AS SELECT 1 AS net", "created view nets")
+	const materialized = "CREATE MATERIALIZED VIEW sold AS SELECT MAX(gross) AS net FROM sales"
+	for _, statement := range []string{
+		materialized, "CREATE VIEW sold AS SELECT 1 AS net", "ALTER VIEW other RENAME TO sold",
+		"CREATE TABLE sold (net INT) WITH ('connector' = 'datagen')",
+	} {
+		u.wants(statement, "would break view nets (it reads topic sold")
+	}
+	u.contains(u.apply("p.sql", materialized), "would break view nets (it reads topic sold")
+	u.wants("CREATE TABLE sold (net INT) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json')", "created table sold")
+	u.wants("SELECT * FROM nets", "n\n110")
 }

@@ -126,7 +126,7 @@ func (d *drafts) find(ctx context.Context, s *frontend.Definition) (string, erro
 	materialized, _ := d.service.changes.Deploy.Views(ctx, d.Namespace) // only for the hint, so a partial list is enough
 	for _, v := range materialized {
 		if tableNamed(v.Name) == s.Object() {
-			return "", refuse(name, "use DROP MATERIALIZED VIEW or CREATE OR REPLACE MATERIALIZED VIEW, or apply the pipeline's file again",
+			return "", refuse(name, "use DROP MATERIALIZED VIEW or CREATE OR REPLACE MATERIALIZED VIEW, rename it with ALTER MATERIALIZED VIEW, or apply the pipeline's file again",
 				"%s is a materialized view of pipeline %s", name.Text, v.Pipeline.Name)
 		}
 	}

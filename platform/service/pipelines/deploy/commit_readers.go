@@ -35,7 +35,7 @@ func (s *Service) viewChangeOf(ctx context.Context, d *decision) (c viewChange, 
 // checkDependencies rejects a change that creates a cycle of views or breaks a reader. With cascade, it adds a warning for each
 // broken reader instead. The caller holds Typing until the change is in the catalog.
 func (s *Service) checkDependencies(ctx context.Context, d *decision, c *viewChange) error {
-	if len(c.before)+len(c.reads) == 0 {
+	if c.empty() {
 		return nil
 	}
 	state := s.Catalog()

@@ -68,6 +68,9 @@ func (s *Service) decideRollback(ctx context.Context, c *comparison, r *weirv1.R
 	if err := s.checkPendingRows(ctx, c.plan); err != nil {
 		return nil, err
 	}
+	if err := s.checkInputViews(ctx, c); err != nil {
+		return nil, err
+	}
 	if !r.GetBackfill() {
 		if d, err := s.decideUpdate(ctx, c, backfillChoice{}); !isRefusal(err) || r.GetAllowDroppedState() || len(c.rebuilt()) == 0 {
 			return d, err
@@ -90,6 +93,27 @@ func (s *Service) decideRollback(ctx context.Context, c *comparison, r *weirv1.R
 		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot roll back pipeline %s: its results require a backfill, but %s", c.name(), losses[0]), "add --backfill to accept this")
 	}
 	return d, nil
+}
+
+// checkInputViews rejects a revision that would start to read a view that has been dropped or renamed since.
+func (s *Service) checkInputViews(ctx context.Context, c *comparison) error {
+	reads, err := pipelines.ViewReadsOf(c.Graph)
+	if err != nil || len(reads) == 0 {
+		return err
+	}
+	current, err := pipelines.ViewReadsOf(c.oldGraph)
+	views, unlisted := s.Views(ctx, c.namespace)
+	if err = errors.Join(err, unlisted); err != nil {
+		return err
+	}
+	existing := append(pipelines.ViewObjects(views), pipelines.ReadObjects(current)...)
+	for i, o := range pipelines.ReadObjects(reads) {
+		if !slices.Contains(existing, o) {
+			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot roll back pipeline %s: that revision reads view %s, which no longer exists", c.name(), reads[i].View),
+				"create the view first, or edit the file")
+		}
+	}
+	return nil
 }
 
 // earlier finds the revision to roll back to. 0 selects the last one before the current revision that was not itself rolled back.
