@@ -425,4 +425,13 @@ func TestAReplacedViewAndItsReaderSwitchThroughKills(t *testing.T) {
 			t.Fatalf("%s: got %s, want %d", step, got, want)
 		}
 	}
+
+	p.insist("sql", "-e", "CREATE VIEW plain AS SELECT * FROM total")
+	os.WriteFile(filepath.Join(p.traps, failpoint.ChangeSetBegun), nil, 0o600)
+	p.weir("", "sql", "-e", "DROP TABLE events CASCADE") // the server completes it after the kill
+	for deadline := time.Now().Add(patience); len(p.versions()) > 0 || strings.Contains(p.insist("sql", "-e", "SHOW VIEWS"), "plain"); time.Sleep(pollEvery) {
+		if time.Now().After(deadline) {
+			t.Fatal(p.versions(), p.insist("sql", "-e", "SHOW VIEWS"))
+		}
+	}
 }

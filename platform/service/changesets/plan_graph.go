@@ -129,7 +129,7 @@ func (p *plan) addExisting(ctx context.Context) error {
 			return err
 		}
 		n := p.node(catalog.ObjectOf(catalog.ObjectPipeline, pipeline.Name))
-		if n.existing, n.before = pipeline, e.views; n.script == nil && !p.owns(n.id) {
+		if n.existing, n.before = pipeline, e.views; n.script == nil && !p.owns(n.id) && !slices.Contains(p.Drops, pipeline.UID) {
 			n.Dependent, n.uses, n.after = true, e.uses, e.views
 		}
 	}
@@ -138,7 +138,7 @@ func (p *plan) addExisting(ctx context.Context) error {
 
 // onlyAdds reports whether statements only create names that meant nothing before, so that no definition can depend on them.
 func (p *plan) onlyAdds() bool {
-	return p.project == nil && !slices.ContainsFunc(p.nodes, func(n *node) bool {
+	return p.project == nil && len(p.Drops) == 0 && !slices.ContainsFunc(p.nodes, func(n *node) bool {
 		_, isTopic := p.before.Topic(p.Namespace, n.GetName())
 		_, isPipeline := p.before.PipelineNamed(p.Namespace, n.GetName())
 		for _, view := range n.after {

@@ -42,6 +42,10 @@ func (p *plan) dropPipeline(ctx context.Context, n *node) error {
 	if err := p.draft.Retire(*n.retirement); err != nil {
 		return p.fail(n, err)
 	}
+	p.markChanged(n)
+	if p.settle(n, dropped); p.project == nil { // a statement that names a pipeline is the consent to lose it
+		return nil
+	}
 	for _, view := range n.before {
 		n.Details = append(n.Details, "deletes the rows of view "+nameOf(view))
 	}
@@ -54,8 +58,6 @@ func (p *plan) dropPipeline(ctx context.Context, n *node) error {
 	} else if reason := p.Deploy.Irreplaceable(ctx, old); reason != "" {
 		n.Losses = append(n.Losses, "its state is discarded, and cannot be recomputed, because "+reason)
 	}
-	p.markChanged(n)
-	p.settle(n, dropped)
 	return nil
 }
 

@@ -58,6 +58,8 @@ type Request struct {
 	Namespace   string
 	Definitions []project.Definition
 	Pipelines   []project.Pipeline
+	// Drops contains the UIDs of the pipelines that a statement drops.
+	Drops []string
 	// Renames contains the new names of tables and views by their old ones. Definitions or Pipelines drop the one and create the other.
 	Renames map[string]string
 	// Cascade accepts that a dependent which cannot follow keeps its previous definition.

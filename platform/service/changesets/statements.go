@@ -27,6 +27,9 @@ var errOutdated = problem.Hint(problem.Refuse(catalog.ErrConflict, "a definition
 // Define applies the definitions of SQL statements, and waits until their dependents have followed. It changes nothing if the
 // result contains a Refusal.
 func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChange, error) {
+	for _, uid := range r.Drops {
+		defer s.Backfills.Reserve(uid)()
+	}
 	a, err := s.apply(ctx, r, func(p *plan) error {
 		for _, d := range r.Definitions {
 			was, _ := cmp.Or(r.Basis, p.before).DefinitionOf(r.Namespace, d.Object)
@@ -50,7 +53,11 @@ func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChang
 	case a.id == 0:
 		var changes []catalog.Object
 		for n := range a.plan.changes() {
-			if n.existing != nil { // a new pipeline can wait for slots
+			if n.retirement != nil {
+				if err := s.remove(ctx, n); err != nil {
+					return nil, err
+				}
+			} else if n.existing != nil { // a new pipeline can wait for slots
 				changes = append(changes, n.id)
 			}
 		}
@@ -64,6 +71,28 @@ func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChang
 		err = problem.Refuse(pipelines.ErrRefused, "the backfill failed, and the previous definitions remain: %s", cmp.Or(set.Error, "it was canceled"))
 	}
 	return a.plan.objects(), err
+}
+
+// remove deletes a dropped pipeline when it has stopped, and adds the warnings about its external resources to its node.
+func (s *Service) remove(ctx context.Context, n *node) (err error) {
+	warnings := []string{"pipeline " + n.GetName() + " has not stopped yet, and is deleted when it has"}
+	for retry := removalWait.Start(); ; {
+		p, exists := s.Deploy.Catalog().Pipeline(n.existing.UID)
+		if !exists {
+			return nil
+		}
+		if !pipelines.Runs(p) {
+			warnings, err = s.Backfills.RemoveDropped(ctx, p)
+			break
+		}
+		if !retry.Wait(ctx) {
+			break
+		}
+	}
+	for _, w := range warnings {
+		n.Warnings = append(n.Warnings, &weirv1.Problem{Message: w})
+	}
+	return err
 }
 
 // BrokenDependents describes the dependents that a change set has refused.

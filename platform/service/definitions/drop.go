@@ -62,21 +62,11 @@ func (x *execution) drop(ctx context.Context, d *frontend.Definition, p *catalog
 	if err := x.cancelReplacement(ctx, p, current); err != nil {
 		return err
 	}
-	if err := x.checkIdle(views, append(readers, p)); err != nil {
+	r := &removal{execution: x, visited: map[string]bool{}}
+	if err := r.add(ctx, p, d.Cascade); err != nil {
 		return err
 	}
-	return x.dropWithReaders(ctx, p, d.Cascade, map[string]bool{})
-}
-
-// checkIdle rejects a drop before its first effect if a change set concerns one of its objects.
-func (x *execution) checkIdle(views []string, readers []*catalog.Pipeline, objects ...catalog.Object) error {
-	for _, view := range views {
-		objects = append(objects, catalog.ObjectOf(catalog.ObjectTable, view))
-	}
-	for _, p := range readers {
-		objects = append(objects, catalog.ObjectOf(catalog.ObjectPipeline, p.Name))
-	}
-	return pipelines.CheckChangeSets(x.deploy.Catalog(), x.namespace, objects, nil)
+	return r.run(ctx, d, "")
 }
 
 // dependentsOf returns the plain views and the other pipelines that read the materialized views of a pipeline.
@@ -89,106 +79,21 @@ func (x *execution) dependentsOf(ctx context.Context, p *catalog.Pipeline) (view
 	return views, slices.DeleteFunc(readers, func(r *catalog.Pipeline) bool { return r.UID == p.UID }), err
 }
 
-// dropCascading drops a table, view, function, model or catalog after its dependents.
+// dropCascading drops a table, view, function, model or catalog with its dependents.
 func (x *execution) dropCascading(ctx context.Context, d *frontend.Definition) error {
 	t, ok := x.deploy.Catalog().DefinitionOf(x.namespace, d.Object())
-	if ok && t.View == (d.Kind == frontend.KindView) && tables.CheckDatabase(d.Path, x.namespace) == nil { // otherwise, define reports why not
-		views, readers, err := x.changes.Dependents(ctx, x.namespace, []catalog.Object{d.Object()})
-		if err != nil {
-			return err
-		}
-		if err := x.checkIdle(views, readers, d.Object()); err != nil {
-			return err
-		}
-		if err := x.dropDependents(ctx, views, readers, map[string]bool{}); err != nil {
-			return err
-		}
+	if !ok || t.View != (d.Kind == frontend.KindView) || tables.CheckDatabase(d.Path, x.namespace) != nil {
+		return x.define(ctx, d) // it reports why not
 	}
-	return x.define(ctx, d)
-}
-
-// dropDependents drops pipelines, and then plain views.
-func (x *execution) dropDependents(ctx context.Context, views []string, readers []*catalog.Pipeline, visited map[string]bool) error {
-	for _, reader := range readers {
-		if err := x.dropWithReaders(ctx, reader, false, visited); err != nil {
-			return err
-		}
-	}
-	var script strings.Builder
-	for _, view := range slices.Backward(views) {
-		if _, exists := x.deploy.Catalog().Table(x.namespace, view); exists { // it can also read a pipeline that was dropped
-			script.WriteString("DROP VIEW `" + view + "`;")
-		}
-	}
-	out, err := x.tables.Define(ctx, tables.Session{Namespace: x.namespace, Cascade: true}, frontend.ParseSQL(nil, script.String()))
-	x.out.Done = append(x.out.Done, out.GetDone()...)
-	return err
-}
-
-// dropWithReaders deletes a pipeline after its readers, so that an interrupted statement can be repeated. It only stops a
-// pipeline that was applied from a file, which can have other results and state. acceptsLoss does not extend to the readers.
-func (x *execution) dropWithReaders(ctx context.Context, p *catalog.Pipeline, acceptsLoss bool, visited map[string]bool) error {
-	if _, exists := x.deploy.Catalog().Pipeline(p.UID); visited[p.UID] || !exists {
-		return nil
-	}
-	visited[p.UID] = true
-	s, err := x.storedScript(ctx, p)
-	switch {
-	case err != nil:
-		return err
-	case s.kind() == "":
-		if _, err = x.stop(ctx, p); err == nil {
-			x.report("stopped pipeline %s", p.Name)
-		}
-		return err
-	case p.Hidden():
-		return x.cancelBackfill(ctx, p)
-	}
-	views, readers, err := x.dependentsOf(ctx, p)
+	views, readers, err := x.changes.Dependents(ctx, x.namespace, []catalog.Object{d.Object()})
 	if err != nil {
 		return err
 	}
-	if err := x.dropDependents(ctx, views, readers, visited); err != nil {
+	r, at := &removal{execution: x, visited: map[string]bool{}, objects: []catalog.Object{d.Object()}}, d.Statement.At()
+	if err := r.addDependents(ctx, views, readers); err != nil {
 		return err
 	}
-	if err := x.delete(ctx, p, acceptsLoss); err != nil {
-		return err
-	}
-	if s.kind() == frontend.KindPipeline {
-		x.report("dropped pipeline %s", p.Name)
-	} else {
-		x.report("dropped %s %s", s.kind(), s.outputs[0].Name().Text)
-	}
-	return nil
-}
-
-// delete deletes a pipeline and its backfill.
-func (x *execution) delete(ctx context.Context, p *catalog.Pipeline, acceptsLoss bool) error {
-	check := func(p *catalog.Pipeline) error {
-		if acceptsLoss {
-			return nil
-		}
-		return x.deploy.CheckDeletion(ctx, p, "DROP PIPELINE "+p.Name+" CASCADE")
-	}
-	if err := check(p); err != nil { // a stopped pipeline could not finish its work
-		return err
-	}
-	if next, ok := x.deploy.Catalog().Successor(p); ok {
-		if err := x.cancelBackfill(ctx, next); err != nil {
-			return err
-		}
-	}
-	stopped, err := x.stop(ctx, p)
-	if err != nil {
-		return err
-	}
-	if stopped.Succeeded {
-		return errReplaced(p)
-	}
-	if err := check(stopped); err != nil {
-		return err
-	}
-	return x.remove(ctx, stopped)
+	return r.run(ctx, d, x.input.SQL.Text[at.From:at.To])
 }
 
 // cancelBackfill deletes a backfill, unless it replaces its predecessor before it has stopped.
@@ -198,7 +103,9 @@ func (x *execution) cancelBackfill(ctx context.Context, p *catalog.Pipeline) err
 		return err
 	}
 	if stopped.Hidden() {
-		return x.remove(ctx, stopped)
+		warnings, err := x.deploy.Remove(ctx, stopped)
+		x.out.Notes = append(x.out.Notes, warnings...)
+		return err
 	}
 	if err := x.setDesired(ctx, p, catalog.DesiredRunning); err != nil {
 		return err
@@ -208,12 +115,6 @@ func (x *execution) cancelBackfill(ctx context.Context, p *catalog.Pipeline) err
 
 func errReplaced(p *catalog.Pipeline) error {
 	return problem.Hint(problem.Refuse(catalog.ErrConflict, "a backfill has replaced pipeline %s concurrently", p.Name), "retry the statement")
-}
-
-func (x *execution) remove(ctx context.Context, p *catalog.Pipeline) error {
-	warnings, err := x.deploy.Remove(ctx, p)
-	x.out.Notes = append(x.out.Notes, warnings...)
-	return err
 }
 
 func (x *execution) setDesired(ctx context.Context, p *catalog.Pipeline, desired catalog.Desired) error {

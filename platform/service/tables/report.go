@@ -43,6 +43,9 @@ func (d *drafts) explain(refused *weirv1.ObjectChange, objects []*weirv1.ObjectC
 		return d.explainDependents(objects)
 	}
 	kind := refused.GetKind()
+	if kind == catalog.ObjectPipeline {
+		return problem.Refuse(catalog.ErrConflict, "%s", refused.GetProblems()[0].GetMessage())
+	}
 	if kind == frontend.KindView {
 		kind = catalog.ObjectTable
 	}

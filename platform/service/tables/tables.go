@@ -29,6 +29,8 @@ type Session struct {
 	Zone      string // empty for UTC
 	// Cascade is set if the only statement has that keyword.
 	Cascade bool
+	// Drops contains the UIDs of the pipelines that are dropped together with the statements.
+	Drops []string
 }
 
 // Define executes a script atomically, together with the changes to its dependents.
@@ -45,11 +47,11 @@ func (s *Service) define(ctx context.Context, session Session, script *frontend.
 	if err := d.read(ctx); err != nil {
 		return nil, err
 	}
-	r := &changesets.Request{Namespace: d.Namespace, Renames: d.renames, Cascade: d.Cascade, Basis: d.state}
+	r := &changesets.Request{Namespace: d.Namespace, Drops: d.Drops, Renames: d.renames, Cascade: d.Cascade, Basis: d.state}
 	for _, o := range d.order {
 		r.Definitions = append(r.Definitions, d.changed[o].Definition)
 	}
-	if len(r.Definitions) == 0 {
+	if len(r.Definitions)+len(r.Drops) == 0 {
 		return &weirv1.DefineTablesResponse{Done: d.done}, nil
 	}
 	objects, err := s.changes.Define(ctx, r)

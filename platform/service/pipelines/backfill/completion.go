@@ -19,10 +19,10 @@ var completionWait = backoff.Policy{Initial: 20 * time.Millisecond, Max: 250 * t
 // systems, since nothing else refers to them.
 func (s *Service) remove(ctx context.Context, state *catalog.State, replaced *catalog.Pipeline) error {
 	if replaced.Dropped {
-		if err := s.DropFunctionTopics(ctx, replaced.Namespace, replaced.Name); err != nil {
-			return err
+		if _, reserved := s.reserved.Load(replaced.UID); reserved {
+			return nil
 		}
-		_, err := s.Remove(ctx, replaced)
+		_, err := s.RemoveDropped(ctx, replaced) // the warnings are logged
 		return err
 	}
 	next, ok := state.PipelineNamed(replaced.Namespace, strings.TrimSuffix(replaced.Name, Suffix))
@@ -42,6 +42,21 @@ func (s *Service) remove(ctx context.Context, state *catalog.State, replaced *ca
 	}
 	_, err := s.Remove(ctx, replaced) // the warnings are logged
 	return err
+}
+
+// Reserve leaves the deletion of a pipeline that is about to be dropped to the caller, which can then report its warnings. After
+// release is called, Run deletes it if it still exists.
+func (s *Service) Reserve(uid string) (release func()) {
+	s.reserved.Store(uid, true)
+	return func() { s.reserved.Delete(uid) }
+}
+
+// RemoveDropped deletes a pipeline that a change set has dropped, and that has stopped.
+func (s *Service) RemoveDropped(ctx context.Context, p *catalog.Pipeline) (warnings []string, _ error) {
+	if err := s.DropFunctionTopics(ctx, p.Namespace, p.Name); err != nil {
+		return nil, err
+	}
+	return s.Remove(ctx, p)
 }
 
 // AwaitCompletion waits until the last backfill of a pipeline has written its differences and the pipeline that it

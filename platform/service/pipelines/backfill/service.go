@@ -18,6 +18,8 @@ type Service struct {
 
 	pausing sync.Mutex // orders the pause of a backfill and the resume of its original
 
+	reserved sync.Map // the UIDs of the pipelines that Run does not delete; see Reserve
+
 	mu    sync.Mutex        // guards short
 	short map[string]string // what each backfill is waiting for, by pipeline UID
 }
