@@ -113,9 +113,10 @@ func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n in
 		return 0, err
 	}
 	run := kinds[d.Kind].create
-	if d.Verb == "DROP" {
+	switch d.Verb {
+	case "DROP":
 		run = kinds[d.Kind].drop
-	} else if d.Verb == "ALTER" {
+	case "ALTER":
 		run = (*execution).renameView
 	}
 	return 1, x.changes.Retry(ctx, func() error { return run(x, ctx, d) })
