@@ -205,3 +205,24 @@ func TestTestsUseRecordedSchemas(t *testing.T) {
 	u.url = "http://weir.invalid"
 	u.contains(u.weir("test", dir), "ok sum")
 }
+
+func TestAPlanListsEachLossOfAPipeline(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	write := func(topics, aggregate string) {
+		writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {"+topics+"}",
+			"copy.sql", soldTable+"; CREATE TABLE copies (net INT) WITH ('connector' = 'topic', 'topic' = 'copies', 'format' = 'json'); INSERT INTO copies SELECT net FROM sales",
+			"a.sql", "CREATE MATERIALIZED VIEW total AS SELECT "+aggregate+"(net) AS n FROM (SELECT net FROM sales UNION ALL SELECT net FROM copies)")
+	}
+	write("copies: {}", "SUM")
+	u.contains(u.weir("apply", dir), "applied")
+	u.await("SELECT * FROM total", "n\n220")
+	u.weir("topic", "update", "sold", "--max-age", "100ms")
+	u.weir("topic", "update", "copies", "--max-age", "100ms")
+	u.await("SELECT (SELECT COUNT(*) FROM sales) + (SELECT COUNT(*) FROM copies) AS n", "n\n0")
+	write("copies: {}", "MAX")
+	plan := u.weir("diff", dir)
+	if u.contains(plan, "loss: the history of source sales", "loss: the history of source copies"); strings.Count(plan, "loss: ") != 2 {
+		t.Error(plan)
+	}
+}

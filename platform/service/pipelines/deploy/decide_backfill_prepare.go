@@ -35,6 +35,8 @@ type rebuild struct {
 	renewed  map[string]*catalog.Topic // topics whose contents are replaced, by key
 	unsealed []string                  // IDs of the sources that can read other rows than the original has
 	warnings warnings
+	// accepted contains the reasons of the obstacles that the consent of the user has removed.
+	accepted []string
 	// staleReaders describes the pipelines that keep what they have computed from the old records of a renewed topic.
 	staleReaders []string
 	// keepsStaleRows is set if a keyed or changelog sink can keep rows that its query does not produce.
@@ -63,6 +65,7 @@ func (b *rebuild) requireConsent(risk string) error {
 	if !b.acceptsLoss {
 		return &obstacle{risk, consentHint}
 	}
+	b.accepted = append(b.accepted, risk)
 	b.warnings.add("", "%s", risk)
 	return nil
 }
@@ -103,13 +106,17 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 	if err := sharedDestination(b.outcomes); err != nil {
 		return err
 	}
-	if err := lostVersions(b.outcomes); err != nil && !b.acceptsLoss {
-		return err
+	if err := lostVersions(b.outcomes); err != nil {
+		if !b.acceptsLoss {
+			return err
+		}
+		b.accepted = append(b.accepted, err.Error())
 	}
 	if err := b.editedState(); err != nil {
 		if !b.acceptsLoss {
 			return err
 		}
+		b.accepted = append(b.accepted, err.Error())
 		b.warnings.add("", "the changes that were made with weir savepoint edit are discarded")
 	}
 	if b.old.Job.Last == nil && b.old.Job.Base != nil {
@@ -225,12 +232,13 @@ func (s *Service) prepareSource(ctx context.Context, b *rebuild, o *jobgraph.Ope
 		err = sourcebound.CheckHistory(ctx, s.Service, connector.Caller{Namespace: b.namespace, ReadsVersions: b.readsVersionsOf(o)}, o, read)
 	}
 	var gone *connector.HistoryError
-	switch {
-	case !errors.As(err, &gone):
+	if !errors.As(err, &gone) {
 		return about("check the history of source "+name, err)
-	case !b.acceptsLoss:
+	}
+	reason := fmt.Sprintf("the history of source %s is incomplete: %v", name, gone)
+	if b.accepted = append(b.accepted, reason); !b.acceptsLoss {
 		return &obstacle{
-			fmt.Sprintf("the history of source %s is incomplete: %v", name, gone),
+			reason,
 			"add --backfill and --allow-dropped-state to rebuild all results from the remaining records, or add only --allow-dropped-state to apply the change to new input",
 		}
 	}

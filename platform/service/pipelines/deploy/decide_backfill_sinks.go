@@ -225,7 +225,7 @@ func (s *Service) prepareLeftovers(ctx context.Context, b *rebuild, o outcome) (
 	if !b.acceptsLoss {
 		return false, &obstacle{o.String(), emptyDestinationHint}
 	}
-	b.keepsStaleRows = true
+	b.keepsStaleRows, b.accepted = true, append(b.accepted, o.String())
 	b.warnings.add("", "%s", o)
 	return false, nil
 }

@@ -147,5 +147,21 @@ func (d *decision) losses(refusal error) []string {
 			losses = append(losses, lostState(s)+" is discarded")
 		}
 	}
+	var others []string
+	if b := d.backfill; b != nil {
+		if others = slices.Clone(b.accepted); len(b.staleReaders) > 0 {
+			others = append(others, enumerate(b.staleReaders)+" would keep the results of the old records")
+		}
+	}
+	for _, o := range d.outcomes {
+		if o.stale && !strings.Contains(reason, o.name+" ") {
+			others = append(others, o.String())
+		}
+	}
+	for _, other := range others {
+		if !slices.ContainsFunc(losses, func(listed string) bool { return strings.Contains(listed, other) }) {
+			losses = append(losses, other)
+		}
+	}
 	return slices.Compact(losses)
 }
