@@ -439,6 +439,11 @@ func TestAShadowRunWithABackfillComparesStoredRows(t *testing.T) {
 	r.expect(r.shadow(&weirv1.StartShadowRunRequest{File: script("amount > 2"), Backfill: true}, pay), different, "1", "2", "1", "2")
 	r.expect(r.shadow(&weirv1.StartShadowRunRequest{File: script("amount >= 1"), Backfill: true}, func() {}), identical)
 
+	const appends = "CREATE TABLE discarded (account INT) WITH ('connector' = 'blackhole'); INSERT INTO discarded SELECT account FROM payments;"
+	r.mustApply(&weirv1.ApplyPipelineRequest{File: script("amount > 0") + appends, AllowDroppedState: true}, nil)
+	pay()
+	r.expect(r.shadow(&weirv1.StartShadowRunRequest{File: script("amount > 0") + appends, Backfill: true}, func() {}), weirv1.ShadowRun_STATE_INCONCLUSIVE)
+
 	// After a change without a backfill, the stored rows differ from those of the unchanged query.
 	r.mustApply(&weirv1.ApplyPipelineRequest{File: script("amount > 1"), AllowDroppedState: true}, nil)
 	r.send("payments", 1, func(int) string { return `{"account":9,"amount":1000}` })

@@ -29,7 +29,7 @@ type build struct {
 	waitsFor string
 
 	scheduled bool       // the schedules have been sent
-	pending   []schedule // those that no checkpoint contains yet
+	pending   []schedule // the sent schedules that no checkpoint contains yet
 }
 
 // member is a pipeline that a change set builds.

@@ -92,8 +92,8 @@ func hostOf(ctx context.Context, in *pipelines.Service, namespace, workflow stri
 	return nil, nil //nolint:nilnil // there is none
 }
 
-// setSchedules sends the schedules of a change set to their workflows, once per leader. It describes one that has not reached a
-// checkpoint yet.
+// setSchedules sends the schedules of a change set to their workflows, once per leader. It describes a schedule that has not
+// reached a checkpoint yet.
 func (b *build) setSchedules(ctx context.Context, set *catalog.ChangeSet) (waitsFor string, _ error) {
 	if !b.scheduled {
 		all, err := b.schedulesOf(ctx, set)

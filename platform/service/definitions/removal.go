@@ -18,7 +18,7 @@ type removal struct {
 	objects []catalog.Object
 	views   []string            // plain ones
 	dropped []droppedPipeline   // each after its readers
-	stopped []*catalog.Pipeline // those that were applied from files, which can have other results and state
+	stopped []*catalog.Pipeline // the readers that were applied from files, which can have other results and state
 	// backfills are canceled, unless a change set builds them.
 	backfills []*catalog.Pipeline
 }

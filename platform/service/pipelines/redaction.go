@@ -61,7 +61,9 @@ func RedactionOf(file []byte) (r Redaction) {
 // RedactionOfTables returns the redaction of persistent definitions.
 func RedactionOfTables(tables []*catalog.Table) (r Redaction) {
 	for _, t := range tables {
-		r = r.With(RedactionOf([]byte(t.Statement + "\n;")))
+		if t.Kind != catalog.ObjectSchedule { // it is not SQL, and has no options
+			r = r.With(RedactionOf([]byte(t.Statement + "\n;")))
+		}
 	}
 	return r
 }

@@ -36,7 +36,7 @@ type Uses struct {
 	Routes []Route
 	// Appends is the result of AppendedTo. Only UsesOf sets it.
 	Appends []string
-	// Secrets are the names of those that its operators refer to.
+	// Secrets names the secrets that its operators refer to.
 	Secrets []string
 	// Workflows are the function types that can be started by ID. Only UsesOf sets them.
 	Workflows []string

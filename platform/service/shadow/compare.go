@@ -40,6 +40,7 @@ type outputsCompared struct {
 	keys, differingKeys uint64
 	reshaped            bool // an output or a column was added or removed
 	skipped             bool // an output was not compared
+	requiresInput       bool // an output contains only the rows that follow the fork
 	notes               []string
 }
 
@@ -101,8 +102,11 @@ func (c *comparison) addOutputs(production, shadow, control outputs) error {
 			after = &output{columns: before.columns, key: before.key}
 			c.noteReshaped(name != deadLetters, "%s exists only in production", name)
 		}
-		if c.storedOnly && !before.whole && !after.whole {
-			continue
+		if !before.whole && !after.whole {
+			if c.storedOnly {
+				continue
+			}
+			c.requiresInput = c.requiresInput || name != deadLetters
 		}
 		columns := c.commonColumns(name, before, after)
 		var varying []string
@@ -213,7 +217,7 @@ func (c *comparison) conclude() {
 		report.State, report.Summary = inconclusive, "no key differs, but some output could not be compared"
 	case c.storedOnly && c.keys == 0:
 		report.State, report.Summary = weirv1.ShadowRun_STATE_IDENTICAL, "neither version has stored rows"
-	case report.GetInputRecords() == 0 && c.keys == 0:
+	case report.GetInputRecords() == 0 && (c.keys == 0 || c.requiresInput):
 		report.State, report.Summary = inconclusive, "production read no input during the run; use a longer duration, or check the pipeline's status"
 	case c.keys == 0:
 		report.State, report.Summary = inconclusive, fmt.Sprintf("neither version emitted a row for the %d records that production read; use a longer duration", report.GetInputRecords())

@@ -181,7 +181,7 @@ func (o *output) fold() error {
 		for row, count := range g.Rows[spool.Expected].All {
 			if !o.upsert {
 				row = g.Key
-			} else if o.whole && count < 0 { // a deleted key equals one that never had a row
+			} else if o.whole && count < 0 { // a deleted key equals a key that never had a row
 				continue
 			}
 			counted.Reset()

@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Preview compares the stored rows of pipelines with those that a change set would give them, and returns a report for each. A
-// pipeline must follow those whose views it reads. The preview ends when ctx is canceled.
+// Preview compares the stored rows of pipelines with their rows after a change set, and returns a report for each. A pipeline
+// must follow the producers of its input views. The preview ends when ctx is canceled.
 func (s *Service) Preview(ctx context.Context, namespace string, steps []deploy.PreviewStep) ([]*weirv1.ShadowRun, error) {
 	id := strings.ToLower(rand.Text()[:8])
 	if err := s.admission.Admit(&catalog.Pipeline{Namespace: namespace, UID: id}); err != nil {

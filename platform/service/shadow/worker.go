@@ -34,7 +34,7 @@ type Job struct {
 	Answers map[answerlog.Call][]byte
 	Final   bool
 
-	// Steps makes the job a preview. It contains a job without an End for each pipeline, after those whose views it reads.
+	// Steps makes the job a preview. It contains a job without an End for each pipeline, after the producers of its input views.
 	Steps []*Job
 	// Views contains the savepoints of the views that a preview reads from production, by view.
 	Views map[string]*catalog.Savepoint
