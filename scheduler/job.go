@@ -503,4 +503,4 @@ func (c *Core) missing(j *job, said map[uint64]bool) []uint64 {
 
 // wanted reports whether the job is to run. A request to resume a pipeline can be committed just after a backfill has replaced
 // it, and must not start a second writer of its sinks.
-func (j *job) wanted() bool { return j.p.Desired == catalog.DesiredRunning && !j.p.Succeeded }
+func (j *job) wanted() bool { return j.p.ShouldRun() }

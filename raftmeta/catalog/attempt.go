@@ -31,6 +31,10 @@ func (c *StartAttempt) apply(tx *txn) error {
 	if !slices.Contains(transitions[job.State], JobStarting) {
 		return &IllegalTransitionError{Pipeline: p.Name, From: job.State, To: JobStarting}
 	}
+	// The scheduler has decided before the pipeline was stopped. Whoever has seen it at rest since then can be deleting it.
+	if !job.State.Active() && !p.ShouldRun() && tx.Settings.staysAtRest() {
+		return refuse(ErrStale, "%s: it has been stopped", what)
+	}
 	// A new revision takes effect only where nothing waits to be published by the old one.
 	if job.State == JobStopping && job.Unpublished() {
 		return refuse(ErrUnpublished, "%s: the output of checkpoint %d is still pending", what, job.Last.ID)

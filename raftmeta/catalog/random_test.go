@@ -163,6 +163,10 @@ func (m *model) check(old, s *State, c Command, r Result, err error) {
 			t.Fatalf("uid %s was given twice", r.UID)
 		}
 		m.uids[r.UID] = true
+	case *StartAttempt:
+		if p, _ := old.Pipeline(c.UID); old.Settings.Level == Format && !p.Job.State.Active() && (p.Desired == DesiredStopped || p.Succeeded) {
+			t.Fatalf("pipeline %s has started after it was stopped", c.UID)
+		}
 	case *ReserveCheckpoints:
 		if r.Range.First != m.ids[r.UID]+1 || r.Range.Last < r.Range.First {
 			t.Fatalf("%s: ids %v follow %d", r.UID, r.Range, m.ids[r.UID])

@@ -27,6 +27,9 @@ func (s Settings) restartsAtCutover() bool { return s.Level >= 22 }
 // restartsWhenOutdated reports whether a job that finishes runs again if it has been changed in the meantime.
 func (s Settings) restartsWhenOutdated() bool { return s.Level >= 48 }
 
+// staysAtRest reports whether a job without tasks cannot start after its pipeline was stopped.
+func (s Settings) staysAtRest() bool { return s.Level >= 48 }
+
 // leavesCheckpointLog reports whether a job without tasks switches to the bucket's copy of its last checkpoint.
 func (s Settings) leavesCheckpointLog() bool { return s.Level >= 32 }
 

@@ -22,6 +22,9 @@ type Succession struct {
 // Hidden reports whether a pipeline is a successor that is still being built, or has been replaced by one.
 func (p *Pipeline) Hidden() bool { return p.Succeeds != nil || p.Succeeded }
 
+// ShouldRun reports whether the scheduler has to run the job.
+func (p *Pipeline) ShouldRun() bool { return p.Desired == DesiredRunning && !p.Succeeded }
+
 // hide updates the index of hidden pipelines, so that finding them requires no full scan.
 func (s *State) hide(p *Pipeline) {
 	switch {

@@ -87,7 +87,7 @@ func (s *Service) Users(ctx context.Context, namespace, topic string) (topics.Us
 
 // Runs reports whether a pipeline has tasks, or will get them without user action.
 func Runs(p *catalog.Pipeline) bool {
-	return p.Job.State.Active() || p.Desired == catalog.DesiredRunning && !p.Succeeded && p.Job.State != catalog.JobFailed && p.Job.State != catalog.JobFinished
+	return p.Job.State.Active() || p.ShouldRun() && p.Job.State != catalog.JobFailed && p.Job.State != catalog.JobFinished
 }
 
 func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error) {
