@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 	"github.com/weirstream/weir/platform/service/shadow"
+	"github.com/weirstream/weir/platform/service/workerjob"
 )
 
 // answersPath is where a worker hands over the answers to a pipeline's external calls.
@@ -24,15 +25,15 @@ func (c *controllerRole) newShadowService() *shadow.Service {
 	})
 }
 
-func (e *executor) executeShadow(ctx context.Context, job *shadow.Job, _ func()) (*shadow.Result, error) {
+func (e *executor) executeShadow(ctx context.Context, job *shadow.Job, send workerjob.Send) (*shadow.Result, error) {
 	e.log().Debug("replaying a shadow run", "run", job.ID)
-	w := &shadow.Worker{Runner: e.jobRunner(), Modules: e.modules, Quotas: &e.quotas, Secret: e.findSecret}
-	return w.Execute(ctx, job), nil
+	w := &shadow.Worker{Runner: e.jobRunner(), Modules: e.modules, Quotas: &e.quotas, Secret: e.findSecret, OpenLookup: e.openLookup}
+	return w.Execute(ctx, job, send), nil
 }
 
 // dispatchShadow executes a job on a dedicated worker, or in this process if none accepts it.
-func (c *controllerRole) dispatchShadow(ctx context.Context, job *shadow.Job) (*shadow.Result, error) {
-	return dispatchJob(ctx, c.peers, shadowPath, job, func() {}, c.exec.executeShadow)
+func (c *controllerRole) dispatchShadow(ctx context.Context, job *shadow.Job, receive workerjob.Send) (*shadow.Result, error) {
+	return dispatchJob(ctx, c.peers, shadowPath, job, receive, c.exec.executeShadow)
 }
 
 // takeAnswers asks a worker, which may be this process.

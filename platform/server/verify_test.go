@@ -46,7 +46,7 @@ func (r *shadowRig) repair(delayWrite, afterComparison func()) *weirv1.Verificat
 func (r *shadowRig) repairWith(request *weirv1.RepairPipelineRequest, delayWrite, afterComparison func()) *weirv1.Verification {
 	r.t.Helper()
 	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
-		workerjob.Serve(w, request, r.server.controller().exec.verifyWorker().Execute)
+		workerjob.Serve(w, request, r.server.controller().exec.executeVerification)
 	}))
 	defer worker.Close()
 	service := r.server.controller().services.verifier
@@ -58,7 +58,7 @@ func (r *shadowRig) repairWith(request *weirv1.RepairPipelineRequest, delayWrite
 		if afterComparison != nil && len(job.Corrections) == 0 {
 			defer afterComparison()
 		}
-		return workerjob.Post[[]*verify.Outcome](ctx, worker.Client(), worker.URL, "", job, release)
+		return workerjob.Post[[]*verify.Outcome](ctx, worker.Client(), worker.URL, "", job, releasing(release))
 	}
 	defer func() { service.Dispatch = r.server.controller().dispatchVerification }()
 	response, err := service.Repair(r.ctx, request)

@@ -70,7 +70,7 @@ func (wk *workerRole) addRoutes(mux *rpc.Router) {
 	route("POST "+answersPath, wk.serveAnswers)
 	route("POST "+shadowPath, jobHandler(wk.node, wk.exec.executeShadow))
 	route("POST "+queryPath, wk.queryHandler())
-	route("POST "+verifyPath, jobHandler(wk.node, wk.exec.verifyWorker().Execute))
+	route("POST "+verifyPath, jobHandler(wk.node, wk.exec.executeVerification))
 	route("GET "+logPath, wk.answerLog)
 }
 

@@ -17,8 +17,8 @@ func (e *executor) jobRunner() workerjob.Runner {
 	}
 }
 
-// executeFunc executes a job in this process. A call of signal reaches the controller before the result does.
-type executeFunc[Job, Result any] func(ctx context.Context, job *Job, signal func()) (Result, error)
+// executeFunc executes a job in this process.
+type executeFunc[Job, Result any] func(ctx context.Context, job *Job, send workerjob.Send) (Result, error)
 
 // jobHandler executes the jobs that the leader posts, until the process shuts down.
 func jobHandler[Job, Result any](n *node, execute executeFunc[Job, Result]) http.HandlerFunc {
@@ -30,15 +30,15 @@ func jobHandler[Job, Result any](n *node, execute executeFunc[Job, Result]) http
 }
 
 // dispatchJob posts a job to a path of a dedicated worker, and calls local if no such worker accepts the job.
-func dispatchJob[Job, Result any](ctx context.Context, peers *clusterPeers, path string, job *Job, signal func(), local executeFunc[Job, Result]) (result Result, err error) {
+func dispatchJob[Job, Result any](ctx context.Context, peers *clusterPeers, path string, job *Job, receive workerjob.Send, local executeFunc[Job, Result]) (result Result, err error) {
 	ctx, cancel := peers.untilClosing(ctx)
 	defer cancel(nil)
 	err = peers.onAnyWorker(ctx, func(ctx context.Context, client *http.Client, address string) (err error) {
-		result, err = workerjob.Post[Result](ctx, client, address+path, peers.raft.exchangeKey(), job, signal)
+		result, err = workerjob.Post[Result](ctx, client, address+path, peers.raft.exchangeKey(), job, receive)
 		return err
 	})
 	if errors.Is(err, query.ErrNotStarted) {
-		return local(ctx, job, signal)
+		return local(ctx, job, receive)
 	}
 	return result, err
 }

@@ -87,6 +87,9 @@ func TestTheBillingExampleCorrectsAPrice(t *testing.T) {
 	if strings.Count(preview, "differences in 1 of 2 keys") != 2 || strings.Count(preview, `"cents":501}`) != 2 { // totals and charges
 		t.Error(preview)
 	}
+	if !strings.Contains(preview, "not previewed: it reads topic charges") { // invoices
+		t.Error(preview)
+	}
 	plan := weir("", "apply", dir, "--env", "staging")
 	t.Log(plan)
 	if lines := strings.Split(plan, "\n"); !slices.Contains(lines, "* pipeline totals: rebuilt") || strings.Contains(plan, "archive") {

@@ -16,8 +16,8 @@ func (h *changeSetHandler) PlanChangeSet(ctx context.Context, r *connect.Request
 	return unary(ctx, r, h.service.Plan)
 }
 
-func (h *changeSetHandler) PreviewChangeSet(ctx context.Context, r *connect.Request[weirv1.PreviewChangeSetRequest]) (*connect.Response[weirv1.PreviewChangeSetResponse], error) {
-	return unary(ctx, r, h.service.Preview)
+func (h *changeSetHandler) PreviewChangeSet(ctx context.Context, r *connect.Request[weirv1.PreviewChangeSetRequest], s *connect.ServerStream[weirv1.PreviewChangeSetResponse]) error {
+	return h.service.Preview(ctx, r.Msg, s.Send)
 }
 
 func (h *changeSetHandler) ApplyChangeSet(ctx context.Context, r *connect.Request[weirv1.ApplyChangeSetRequest]) (*connect.Response[weirv1.ApplyChangeSetResponse], error) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -12,27 +11,34 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Preview plans a deployment, and reports the stored rows that it would change.
-func (s *Service) Preview(ctx context.Context, r *weirv1.PreviewChangeSetRequest) (*weirv1.PreviewChangeSetResponse, error) {
+// Preview plans a deployment, and sends the stored rows that it would change. The last message contains the plan.
+func (s *Service) Preview(ctx context.Context, r *weirv1.PreviewChangeSetRequest, send func(*weirv1.PreviewChangeSetResponse) error) error {
 	request, invalid, err := s.requestOf(ctx, r.GetNamespace(), r.GetDeployment())
-	if err != nil || invalid != nil {
-		return &weirv1.PreviewChangeSetResponse{Objects: invalid}, err
+	if err != nil {
+		return err
+	}
+	if invalid != nil {
+		return send(&weirv1.PreviewChangeSetResponse{Objects: invalid})
 	}
 	if err := s.pushInlineFunctions(ctx, request); err != nil {
-		return nil, err
+		return err
+	}
+	var rows func([]*weirv1.PreviewRow) error
+	if r.GetAllRows() {
+		rows = func(page []*weirv1.PreviewRow) error { return send(&weirv1.PreviewChangeSetResponse{Rows: page}) }
 	}
 	p, err := s.review(ctx, request)
 	if err == nil && Refusal(p.objects()) == nil {
-		err = p.preview(ctx)
+		err = p.preview(ctx, rows)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return &weirv1.PreviewChangeSetResponse{Objects: p.objects()}, nil
+	return send(&weirv1.PreviewChangeSetResponse{Objects: p.objects()})
 }
 
 // preview adds a report to each pipeline that is built before the switch, or that receives the differences of such a pipeline's views.
-func (p *plan) preview(ctx context.Context) error {
+func (p *plan) preview(ctx context.Context, rows func([]*weirv1.PreviewRow) error) error {
 	var nodes []*node
 	var steps []deploy.PreviewStep
 	var empty []string
@@ -55,44 +61,38 @@ func (p *plan) preview(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("preview pipeline %s: %w", n.GetName(), err)
 		}
-		if len(n.after)+len(plan.Rewritten) > 0 {
-			nodes, steps = append(nodes, n), append(steps, deploy.PreviewStep{Name: n.GetName(), Pipeline: n.existing, Plan: plan, Empty: empty})
+		if len(n.after)+len(plan.Rewritten)+len(pipelines.FunctionTypes(plan.Graph)) > 0 {
+			nodes, steps = append(nodes, n), append(steps, deploy.PreviewStep{Name: n.GetName(), Pipeline: n.existing, Plan: plan, Empty: empty, Rows: rows})
 		}
 	}
 	if len(steps) == 0 {
 		return nil
 	}
 	reports, err := p.Compare(ctx, p.Namespace, steps)
-	for i, report := range reports {
-		if nodes[i].Preview = report; nodes[i].GetOutcome() == weirv1.ObjectChange_OUTCOME_UNSPECIFIED {
-			p.settle(nodes[i], unchanged)
-		}
+	if err != nil {
+		return err
 	}
-	return err
+	unknown := unknownInputs{}
+	for i, report := range reports {
+		p.setPreview(nodes[i], report)
+		unknown.addOutputs(nodes[i], steps[i].Plan)
+	}
+	return p.previewReaders(ctx, unknown)
 }
 
-func (p *plan) recomputation(ctx context.Context, n *node) (plan *deploy.ShadowPlan, _ error) {
+func (p *plan) setPreview(n *node, report *weirv1.ShadowRun) {
+	if n.Preview = report; n.GetOutcome() == weirv1.ObjectChange_OUTCOME_UNSPECIFIED {
+		p.settle(n, unchanged)
+	}
+}
+
+func (p *plan) recomputation(ctx context.Context, n *node) (*deploy.ShadowPlan, error) {
 	if n.change != nil {
-		plan = n.change.Recomputation()
-	} else {
-		g, err := p.Deploy.Graph(ctx, n.existing)
-		if err != nil {
-			return nil, err
-		}
-		plan = deploy.Recomputation(g)
+		return n.change.Recomputation(), nil
 	}
-	for _, o := range plan.Graph.Operators() {
-		topic, isTopic := strings.CutPrefix(pipelines.OwnTopic(o), p.Namespace+"/")
-		if !isTopic || !slices.Contains(plan.Rewritten, deploy.ResultName(o)) {
-			continue
-		}
-		users, err := p.draft.Users(ctx, p.Namespace, topic)
-		if err != nil {
-			return nil, err
-		}
-		for _, reader := range users.Readers {
-			plan.Notes = append(plan.Notes, fmt.Sprintf("pipeline %s reads topic %s, and the effect on its results is not previewed", reader, topic))
-		}
+	g, err := p.Deploy.Graph(ctx, n.existing)
+	if err != nil {
+		return nil, err
 	}
-	return plan, nil
+	return deploy.Recomputation(g), nil
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Limits of a report.
+// Limits of a report. A preview can also send all rows; see sendRows.
 const (
 	MaxKeys       = 1000 // differing keys per output
 	MaxRowsPerKey = 3    // of each version
@@ -42,6 +42,14 @@ type outputsCompared struct {
 	skipped             bool // an output was not compared
 	requiresInput       bool // an output contains only the rows that follow the fork
 	notes               []string
+	differing           []outputPair
+}
+
+// outputPair contains both versions of an output, and the columns by which their rows are compared and grouped.
+type outputPair struct {
+	name          string
+	before, after *output
+	columns, key  []string
 }
 
 // checkColumns rejects a request with columns that no output has.
@@ -108,7 +116,11 @@ func (c *comparison) addOutputs(production, shadow, control outputs) error {
 			}
 			c.requiresInput = c.requiresInput || name != deadLetters
 		}
-		columns := c.commonColumns(name, before, after)
+		common := c.commonColumns(name, before, after)
+		columns := common
+		if c.storedOnly { // a stored row also changes if it gains or loses a column
+			columns = slices.Concat(before.columns, without(after.columns, common))
+		}
 		var varying []string
 		again, sameSize := control[name], true
 		if again != nil {
@@ -122,9 +134,10 @@ func (c *comparison) addOutputs(production, shadow, control outputs) error {
 			c.skipped, c.notes = true, append(c.notes, name+" is not compared, because it has no common column that is equal in two replays of production's version")
 			continue
 		}
-		key := stable[:1]
+		shared := without(common, varying)
+		key := shared[:min(len(shared), 1)]
 		for _, preferred := range [][]string{after.key, before.key, c.request.GetKey()} {
-			if len(preferred) > 0 && containsAll(stable, preferred) {
+			if len(preferred) > 0 && containsAll(shared, preferred) {
 				key = preferred
 			}
 		}
@@ -146,6 +159,9 @@ func (c *comparison) addOutputs(production, shadow, control outputs) error {
 		}
 		if o.Name = name; name != deadLetters || o.GetKeys() > 0 {
 			c.report.Outputs = append(c.report.Outputs, o)
+		}
+		if o.GetDifferingKeys() > 0 {
+			c.differing = append(c.differing, outputPair{name, before, after, columns, key})
 		}
 		c.keys, c.differingKeys = c.keys+o.GetKeys(), c.differingKeys+o.GetDifferingKeys()
 	}

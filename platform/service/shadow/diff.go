@@ -1,6 +1,7 @@
 package shadow
 
 import (
+	"bytes"
 	"hash/maphash"
 	"slices"
 	"strings"
@@ -132,16 +133,16 @@ func (o *output) project(values, columns, key []string) []byte {
 	}
 	row = append(row, '{')
 	for _, name := range columns {
-		value := values[slices.Index(o.columns, name)]
-		if value == "" { // a deletion has only its key
+		at := slices.Index(o.columns, name)
+		if at < 0 || values[at] == "" { // only the other version has the column, or the row is a deletion, which has only its key
 			continue
 		}
 		if len(row) > 1 {
 			row = append(row, ',')
 		}
-		row = append(append(jsonformat.AppendString(row, []byte(name)), ':'), value...)
+		row = append(append(jsonformat.AppendString(row, []byte(name)), ':'), values[at]...)
 	}
-	return slices.Concat(k[1:], []byte(separator), row, []byte{'}'})
+	return slices.Concat(bytes.TrimPrefix(k, []byte{','}), []byte(separator), row, []byte{'}'})
 }
 
 func truncate(text string) string {

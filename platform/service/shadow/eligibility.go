@@ -1,6 +1,9 @@
 package shadow
 
 import (
+	"errors"
+	"fmt"
+
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -46,6 +49,27 @@ func checkGraph(g, production *jobgraph.Graph) error {
 func notReplayable(o *jobgraph.Operator) error {
 	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "source %s uses the connector %s, which cannot reread the production pipeline's records without side effects", o.ID, lineage.ConnectorOf(o).Kind),
 		"a shadow run can read topics, JetStream streams, Kafka, files, CDC tables and views; copy this source to a topic with a separate pipeline")
+}
+
+// obstacleError means that a result cannot be computed from history without side effects. Neither version has failed.
+type obstacleError struct{ error }
+
+// checkRecomputable rejects a graph whose results do not follow from the history of its sources. A preview reads lookup tables.
+func checkRecomputable(g *jobgraph.Graph, preview bool) error {
+	if len(pipelines.FunctionTypes(g)) > 0 {
+		return obstacleError{errors.New("the results of stateful functions cannot be recomputed")}
+	}
+	for _, o := range g.Operators() {
+		if external := physical.ExternalOf(o); external != registry.NoExternal && (external != registry.ExternalTable || !preview) {
+			return obstacleError{fmt.Errorf("operator %s makes external calls, whose earlier responses were not recorded", o.Title())}
+		}
+	}
+	return nil
+}
+
+// scans reports whether a preview reads the current rows of a source, as a backfill does.
+func (r *execution) scans(o *jobgraph.Operator) bool {
+	return r.isPreview() && sourcebound.IsScan(o) && sourcebound.IsBounded(o)
 }
 
 // externalCaller returns an operator that calls endpoints or looks up rows, or nil.

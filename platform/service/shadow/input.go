@@ -54,9 +54,9 @@ func (p *replay) read(job runtime.Job, from map[string][]snapshot.Item, until *c
 			}
 			continue
 		}
-		if kind := lineage.ConnectorOf(o).Kind; !isReplayed(o) && !isRecorded(o) && kind != connectors.Values {
+		if kind := lineage.ConnectorOf(o).Kind; !isReplayed(o) && !isRecorded(o) && kind != connectors.Values && !p.run.scans(o) {
 			if !hasEnded(from[o.ID]) {
-				return nil, notReplayable(o)
+				return nil, obstacleError{notReplayable(o)}
 			}
 			if err := p.end(o.ID); err != nil {
 				return nil, err
@@ -121,11 +121,11 @@ func (p *replay) sourceContext(job runtime.Job, o *jobgraph.Operator, until *cut
 	if isRecorded(o) { // its history is the table that production has stored
 		config.Until.Source = recordedCounterpart(until.graph, o)
 		if config.Stored, config.SharedLog = backfill.StoredTables(until.graph)[config.Until.Source], ""; config.Stored == nil {
-			return nil, fmt.Errorf("the production pipeline does not store these columns of %s", pipelines.Endpoint(o))
+			return nil, obstacleError{fmt.Errorf("the production pipeline does not store these columns of %s", pipelines.Endpoint(o))}
 		}
 		config.Stored.Checkpoint = until.checkpoint()
 	}
-	if config.Until.Source == "" && p.run.end != nil { // in a preview, a new source reads its backlog
+	if config.Until.Source == "" && !p.run.isPreview() { // in a preview, a new source reads its backlog
 		return nil, fmt.Errorf("the production pipeline no longer reads %s", pipelines.Endpoint(o))
 	}
 	if err := sourcebound.Move(config, until.progress); err != nil {

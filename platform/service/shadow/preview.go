@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -35,7 +36,7 @@ func (s *Service) Preview(ctx context.Context, namespace string, steps []deploy.
 	if err != nil {
 		return nil, err
 	}
-	done, err := s.options.Dispatch(ctx, job)
+	done, err := s.options.Dispatch(ctx, job, receiveRows(steps))
 	if err = cmp.Or(context.Cause(ctx), err); err != nil {
 		return nil, err
 	}
@@ -45,54 +46,85 @@ func (s *Service) Preview(ctx context.Context, namespace string, steps []deploy.
 	return done.Steps, nil
 }
 
-// planPreview takes a savepoint of each pipeline that a preview compares with or reads from.
+// planPreview takes a savepoint of each pipeline that a preview compares with or reads from. A step that cannot be executed receives
+// its report immediately.
 func (s *Service) planPreview(ctx context.Context, id, namespace string, steps []deploy.PreviewStep) (*Job, error) {
-	service, forks := s.options.Pipelines, map[string]*catalog.Savepoint{}
-	fork := func(p *catalog.Pipeline) (*catalog.Savepoint, error) {
-		if forks[p.UID] == nil {
-			created, err := s.options.Savepoints.CreateForShadowRun(ctx, p, id)
-			if err != nil {
-				return nil, err
-			}
-			if forks[p.UID], _ = service.Catalog().Savepoint(created.GetSavepoint().GetId()); forks[p.UID] == nil {
-				return nil, problem.Refuse(catalog.ErrConflict, "the savepoint of pipeline %s was deleted concurrently", p.Name)
-			}
-		}
-		return forks[p.UID], nil
+	service := s.options.Pipelines
+	views, err := service.Views(ctx, namespace)
+	if err != nil {
+		return nil, err
 	}
 	job := &Job{ID: id, Fork: &catalog.Savepoint{Namespace: namespace}, Views: map[string]*catalog.Savepoint{}}
 	if n, ok := service.Catalog().Namespace(namespace); ok {
 		job.Limits = memory.Limits(n.Limits.Memory)
 	}
-	used := map[string]bool{}
+	f := &forking{service: s, job: job, views: views, forks: map[string]*catalog.Savepoint{}, failures: map[string]error{}}
 	for _, step := range steps {
-		next := &Job{ID: id, Fork: &catalog.Savepoint{Namespace: namespace, Pipeline: step.Name, Created: service.Now()}, Plan: step.Plan, Empty: step.Empty, Final: true}
-		reads, err := pipelines.ViewReadsOf(step.Plan.Graph)
-		if p := step.Pipeline; p != nil && err == nil {
-			var uses pipelines.Uses
-			if uses, err = service.UsesOf(ctx, p); err == nil {
-				reads, next.UID, next.Born = append(reads, uses.ViewReads...), p.UID, p.Created
-				next.Fork, err = fork(p)
-			}
+		next := &Job{ID: id, Fork: &catalog.Savepoint{Namespace: namespace, Pipeline: step.Name, Created: service.Now()}, Plan: step.Plan, Empty: step.Empty, Final: true, AllRows: step.Rows != nil}
+		err := checkRecomputable(step.Plan.Graph, true)
+		if err == nil {
+			err = f.prepare(ctx, next, step.Pipeline)
 		}
 		if err != nil {
-			return nil, err
-		}
-		for i := range reads {
-			used[reads[i].View] = true
-		}
-		for _, o := range outputsOf(step.Plan.Graph) {
-			used[o.view] = true
+			next.Report = reportOfStep(err, s.options.Redact)
 		}
 		job.Steps = append(job.Steps, next)
 	}
-	views, err := service.Views(ctx, namespace)
-	for i := 0; i < len(views) && err == nil; i++ {
-		if v := &views[i]; used[v.Name] {
-			job.Views[v.Name], err = fork(v.Pipeline)
+	return job, context.Cause(ctx)
+}
+
+// forking takes the savepoints of a preview.
+type forking struct {
+	service *Service
+	job     *Job
+	views   []pipelines.View
+	// forks and failures contain the result of the one attempt for each pipeline, by UID.
+	forks    map[string]*catalog.Savepoint
+	failures map[string]error
+}
+
+// prepare forks the pipeline of a step, which is nil if it is new, and the producers of the views that the step reads or replaces.
+func (f *forking) prepare(ctx context.Context, step *Job, p *catalog.Pipeline) error {
+	reads, err := pipelines.ViewReadsOf(step.Plan.Graph)
+	if err != nil {
+		return err
+	}
+	if p != nil {
+		uses, err := f.service.options.Pipelines.UsesOf(ctx, p)
+		if err != nil {
+			return err
+		}
+		fork, err := f.fork(ctx, p)
+		if err != nil {
+			return err
+		}
+		reads, step.UID, step.Born, step.Fork = slices.Concat(reads, uses.ViewReads), p.UID, p.Created, fork
+	}
+	used := map[string]bool{}
+	for i := range reads {
+		used[reads[i].View] = true
+	}
+	for _, o := range outputsOf(step.Plan.Graph) {
+		used[o.view] = true
+	}
+	for i := 0; i < len(f.views) && err == nil; i++ {
+		if v := &f.views[i]; used[v.Name] {
+			f.job.Views[v.Name], err = f.fork(ctx, v.Pipeline)
 		}
 	}
-	return job, err
+	return err
+}
+
+func (f *forking) fork(ctx context.Context, p *catalog.Pipeline) (*catalog.Savepoint, error) {
+	if o := &f.service.options; f.forks[p.UID] == nil && f.failures[p.UID] == nil {
+		created, err := o.Savepoints.CreateForShadowRun(ctx, p, f.job.ID)
+		fork, ok := o.Pipelines.Catalog().Savepoint(created.GetSavepoint().GetId())
+		if err == nil && !ok {
+			err = problem.Refuse(catalog.ErrConflict, "the savepoint of pipeline %s was deleted concurrently", p.Name)
+		}
+		f.forks[p.UID], f.failures[p.UID] = fork, err
+	}
+	return f.forks[p.UID], f.failures[p.UID]
 }
 
 func errTooManyRuns() error {

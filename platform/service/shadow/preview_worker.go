@@ -2,10 +2,13 @@ package shadow
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/service/workerjob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -16,11 +19,11 @@ import (
 // deployed version, and the new rows in its new version.
 type previewing struct {
 	readViews map[string]bool
-	// before and after contain the views of the earlier steps. An entry is nil if its step has failed.
+	// before and after contain the views of the earlier steps. An entry is nil if its step has not computed it.
 	before, after map[string]*output
 }
 
-func (w *Worker) preview(ctx context.Context, job *Job) *Result {
+func (w *Worker) preview(ctx context.Context, job *Job, send workerjob.Send) *Result {
 	p, result := &previewing{readViews: map[string]bool{}, before: map[string]*output{}, after: map[string]*output{}}, &Result{Report: &weirv1.ShadowRun{}}
 	err := w.Run(ctx, job.Fork.Namespace, job.Limits, "preview "+job.ID, func(running *workerjob.Execution) error {
 		var steps []*execution
@@ -33,10 +36,9 @@ func (w *Worker) preview(ctx context.Context, job *Job) *Result {
 			steps = append(steps, r)
 		}
 		var reports []*weirv1.ShadowRun
-		for _, r := range steps {
+		for i, r := range steps {
 			defer r.close() // later steps read its views
-			report := &weirv1.ShadowRun{Revision: r.Fork.Revision, Notes: r.Plan.Notes}
-			reportError(report, p.compare(r, report), w.Redact)
+			report := p.execute(r, i, send)
 			if err := context.Cause(running.Context); err != nil {
 				return err
 			}
@@ -50,6 +52,9 @@ func (w *Worker) preview(ctx context.Context, job *Job) *Result {
 }
 
 func (p *previewing) load(r *execution) (err error) {
+	if r.Report != nil {
+		return nil
+	}
 	if r.UID == "" { // the pipeline is new
 		r.fork = &cut{Savepoint: r.Fork, graph: &jobgraph.Graph{}, manifest: &snapshot.Manifest{}}
 	} else if r.fork, err = loadCut(r.Context, r.worker.Blobs, r.Fork); err != nil {
@@ -63,32 +68,61 @@ func (p *previewing) load(r *execution) (err error) {
 	return nil
 }
 
-// compare executes a step, and publishes its views to the later ones.
-func (p *previewing) compare(r *execution, report *weirv1.ShadowRun) error {
+// execute returns the report of a step, and publishes its views to the later ones.
+func (p *previewing) execute(r *execution, step int, send workerjob.Send) *weirv1.ShadowRun {
+	if r.Report != nil {
+		p.publish(r, false)
+		return r.Report
+	}
+	report := &weirv1.ShadowRun{Revision: r.Fork.Revision, Notes: slices.Concat(r.Plan.Notes, r.externalReads())}
 	if slices.ContainsFunc(recordedSources(r.Plan.Graph), func(o *jobgraph.Operator) bool {
 		_, changes := p.after[viewOf(o)]
 		return changes || viewOf(o) != "" && recordedCounterpart(r.fork.graph, o) == ""
 	}) {
 		r.oldViews, r.newViews = r.rowsIn(p.before), r.rowsIn(p.after)
 	}
-	err := checkRecomputable(r.Plan.Graph)
-	if err == nil {
-		err = r.compare(report)
+	err := r.compare(report)
+	if p.publish(r, err == nil); err == nil && r.AllRows {
+		err = r.sendRows(step, send)
 	}
+	if err != nil {
+		return reportOfStep(err, r.worker.Redact)
+	}
+	return report
+}
+
+// reportOfStep returns the report of a step that has no result.
+func reportOfStep(err error, redact func(string) string) *weirv1.ShadowRun {
+	if obstacle, ok := errors.AsType[obstacleError](err); ok {
+		return &weirv1.ShadowRun{State: weirv1.ShadowRun_STATE_NOT_PREVIEWED, Summary: redact(obstacle.Error())}
+	}
+	return &weirv1.ShadowRun{State: weirv1.ShadowRun_STATE_FAILED, Summary: redact(err.Error())}
+}
+
+// externalReads returns a note for each input that can change between the preview and the deployment.
+func (r *execution) externalReads() (notes []string) {
+	for _, o := range r.Plan.Graph.Operators() {
+		if physical.ExternalOf(o) == registry.ExternalTable || r.scans(o) {
+			notes = append(notes, o.Title()+" reads the current rows of its table, which can differ at the deployment")
+		}
+	}
+	return notes
+}
+
+func (p *previewing) publish(r *execution, computed bool) {
 	for name, o := range outputsOf(r.Plan.Graph) {
 		if o.view == "" {
 			continue
 		}
-		if p.after[o.view] = nil; err == nil {
+		if p.after[o.view] = nil; computed {
 			p.after[o.view] = r.shadow[name]
 		}
 	}
 	for _, o := range r.production {
-		if o.view != "" && err == nil {
+		if o.view != "" && computed {
 			p.before[o.view] = o
 		}
 	}
-	return err
 }
 
 // rowsIn returns the views of earlier steps, and any others as production stores them.
@@ -98,7 +132,7 @@ func (r *execution) rowsIn(computed map[string]*output) viewRows {
 		case o != nil:
 			return o.batches(r.Context, give)
 		case isComputed || r.Views[name] == nil:
-			return fmt.Errorf("it reads view %s, which could not be previewed", name)
+			return obstacleError{fmt.Errorf("it reads view %s, which is not previewed", name)}
 		}
 		c, err := loadCut(r.Context, r.worker.Blobs, r.Views[name])
 		if err != nil {

@@ -138,7 +138,7 @@ func (p *replay) execute(end *cut) (err error) {
 
 var discardLog = slog.New(slog.DiscardHandler)
 
-// newOperator creates an operator that has no access to external systems.
+// newOperator creates an operator that has no effect on external systems.
 func (p *replay) newOperator(kind string) (operator.Operator, error) {
 	if kind == sink.Kind || kind == view.Kind {
 		return &collector{replay: p}, nil
@@ -147,9 +147,12 @@ func (p *replay) newOperator(kind string) (operator.Operator, error) {
 		p.limits = append(p.limits, watermarklimit.New())
 		return p.limits[len(p.limits)-1], nil
 	}
-	o := p.run.worker
+	o, lookups := p.run.worker, lookupjoin.Deps{Replay: p.answer}
+	if p.run.isPreview() { // like a backfill, it reads the current rows of lookup tables
+		lookups = lookupjoin.Deps{Open: o.OpenLookup}
+	}
 	return registry.New(kind, registry.Deps{
-		Lookup:    lookupjoin.Deps{Replay: p.answer},
+		Lookup:    lookups,
 		Functions: udf.Deps{Modules: o.Modules, Quotas: o.Quotas, Secret: o.Secret, Endpoints: answerlog.Replayer(p.answer).Endpoints},
 	})
 }

@@ -174,7 +174,7 @@ func (r *run) compare(result *weirv1.ShadowRun) (err error) {
 	job := &Job{ID: r.id, Born: r.pipeline.Created, UID: r.pipeline.UID, Limits: r.limits, Request: r.request, Fork: r.fork.Savepoint, End: r.end.Savepoint, Plan: r.plan, Report: result}
 	for {
 		job.Answers, job.Final = r.answers.all()
-		done, err := r.service.options.Dispatch(r.ctx, job)
+		done, err := r.service.options.Dispatch(r.ctx, job, nil)
 		if err = cmp.Or(err, r.ctx.Err()); err != nil {
 			return err
 		}

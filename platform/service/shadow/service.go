@@ -49,8 +49,8 @@ const (
 type Options struct {
 	Pipelines  *deploy.Service
 	Savepoints *savepoints.Service
-	// Dispatch calls Worker.Execute on a worker.
-	Dispatch func(context.Context, *Job) (*Result, error)
+	// Dispatch calls Worker.Execute on a worker. Only a preview sends parts.
+	Dispatch func(context.Context, *Job, workerjob.Send) (*Result, error)
 	// TakeAnswers calls answerlog.Log.Take on a worker.
 	TakeAnswers func(ctx context.Context, worker uint64, pipelineUID string) (answerlog.Batch, error)
 	// Memory is the account of the process, and MemoryLimit is the limit of each run.

@@ -1,20 +1,16 @@
 package shadow
 
 import (
-	"errors"
 	"fmt"
 	"math"
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
-	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/migrate"
-	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // addEarlierRows adds the rows that a backfill replaces to the outputs of the deployed version. Views are read from the fork. Sinks
@@ -48,7 +44,7 @@ func (r *execution) addEarlierRows(to outputs) error {
 	if !recompute {
 		return nil
 	}
-	if err := checkRecomputable(r.fork.graph); err != nil {
+	if err := checkRecomputable(r.fork.graph, r.isPreview()); err != nil {
 		return err
 	}
 	return r.newReplay(&deploy.ShadowPlan{Graph: r.fork.graph, Backfill: true}, to, r.oldViews).execute(nil)
@@ -57,20 +53,6 @@ func (r *execution) addEarlierRows(to outputs) error {
 func (r *execution) addStoredRows(from *cut, to *output) error {
 	to.stored = true
 	return r.readView(from, to.view, newRowEncoder(to, to.schema).add)
-}
-
-// checkRecomputable rejects a graph whose results do not follow from the history of its sources.
-func checkRecomputable(g *jobgraph.Graph) error {
-	if len(pipelines.FunctionTypes(g)) > 0 {
-		return errors.New("the results of stateful functions cannot be recomputed")
-	}
-	for _, o := range g.Operators() {
-		switch physical.ExternalOf(o) {
-		case registry.ExternalTable, registry.Endpoint, registry.RemoteFunctions, registry.Callbacks:
-			return fmt.Errorf("operator %s makes external calls, whose earlier responses were not recorded", o.Title())
-		}
-	}
-	return nil
 }
 
 // readView passes the rows of a view in a savepoint to give, which takes ownership of each batch.

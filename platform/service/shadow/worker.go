@@ -2,17 +2,20 @@ package shadow
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/operator/function/udf"
 	"github.com/weirstream/weir/platform/engine/operator/support/answerlog"
 	"github.com/weirstream/weir/platform/engine/operator/support/quota"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/workerjob"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -27,7 +30,7 @@ type Job struct {
 	Limits memory.Limits
 
 	Request   *weirv1.StartShadowRunRequest
-	Report    *weirv1.ShadowRun // so far
+	Report    *weirv1.ShadowRun // so far; a step of a preview that has one is not executed
 	Fork, End *catalog.Savepoint
 	Plan      *deploy.ShadowPlan
 	// Answers contains what production has recorded. More can arrive unless Final is set.
@@ -40,6 +43,8 @@ type Job struct {
 	Views map[string]*catalog.Savepoint
 	// Empty contains the keys of the topics that do not exist yet.
 	Empty []string
+	// AllRows makes a step send its differing rows.
+	AllRows bool
 }
 
 // Result has either the report, or the calls for whose answers the job must be repeated.
@@ -57,6 +62,8 @@ type Worker struct {
 	Quotas  *quota.Accounts
 	// Secret provides the secrets in the configurations of functions.
 	Secret func(ctx context.Context, namespace, name string) (string, error)
+	// OpenLookup opens the lookup tables of a preview.
+	OpenLookup func(ctx context.Context, kind string, options json.RawMessage, key []string, rows *schema.Schema) (connector.Lookup, error)
 }
 
 // execution is a running job.
@@ -68,6 +75,7 @@ type execution struct {
 	awaited   []answerlog.Call
 	// production and shadow are the outputs of both versions, when compare has returned.
 	production, shadow outputs
+	differing          []outputPair
 
 	// The other fields are set only in a preview.
 	readViews map[string]bool // the views that any step reads
@@ -76,9 +84,9 @@ type execution struct {
 }
 
 // Execute runs a job. The report contains any error.
-func (w *Worker) Execute(ctx context.Context, job *Job) *Result {
+func (w *Worker) Execute(ctx context.Context, job *Job, send workerjob.Send) *Result {
 	if job.Steps != nil {
-		return w.preview(ctx, job)
+		return w.preview(ctx, job, send)
 	}
 	r, report := &execution{Job: job, worker: w}, proto.CloneOf(job.Report)
 	err := w.Run(ctx, job.Fork.Namespace, job.Limits, "replays of shadow run "+job.ID, func(running *workerjob.Execution) error {
@@ -109,6 +117,8 @@ func (r *execution) load() (err error) {
 	return err
 }
 
+func (r *execution) isPreview() bool { return r.end == nil }
+
 func (r *execution) close() {
 	r.production.close()
 	r.shadow.close()
@@ -127,7 +137,7 @@ func (r *execution) compare(result *weirv1.ShadowRun) error {
 	}
 	shadow, err := r.replayNew()
 	r.shadow = shadow.outputs
-	c := &comparison{execution: r.Execution, request: r.Request, report: result, storedOnly: r.end == nil}
+	c := &comparison{execution: r.Execution, request: r.Request, report: result, storedOnly: r.isPreview()}
 	if c.addCalls(production.unanswered, shadow.unanswered); err != nil {
 		return fmt.Errorf("the new version failed: %w", err)
 	}
@@ -149,5 +159,6 @@ func (r *execution) compare(result *weirv1.ShadowRun) error {
 		}
 	}
 	c.conclude()
+	r.differing = c.differing
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 )
 
-// priceModel is a project in which a change of the lowest pipeline reaches two others.
+// priceModel is a project in which a change of the lowest pipeline reaches two others through views, and two through a topic.
 type priceModel struct {
 	least, limit, factor int
 	file                 string // of the lowest view
@@ -27,6 +27,8 @@ func (m priceModel) write(t *testing.T, dir string) {
 			CREATE VIEW counted AS SELECT * FROM sales WHERE net >= %d`, m.least),
 		m.file, "CREATE MATERIALIZED VIEW totals AS SELECT city AS k, SUM(net) AS n FROM counted GROUP BY city",
 		"sink.sql", "INSERT INTO sums SELECT city, SUM(net) FROM counted GROUP BY city",
+		"copy.sql", "CREATE MATERIALIZED VIEW copied AS SELECT * FROM sums",
+		"count.sql", "CREATE MATERIALIZED VIEW cities AS SELECT COUNT(*) AS n FROM copied",
 		"minutes.sql", `CREATE MATERIALIZED VIEW minutes AS SELECT CAST(MINUTE(window_start) AS INT) AS k, SUM(net) AS n
 			FROM TUMBLE(TABLE counted, DESCRIPTOR(at_time), INTERVAL '1' MINUTE) GROUP BY window_start, window_end`,
 		"large.sql", fmt.Sprintf("CREATE MATERIALIZED VIEW large AS SELECT k, n * %d AS n FROM totals WHERE n > %d", m.factor, m.limit),
@@ -63,46 +65,54 @@ func (u *user) awaitResults(results map[string]map[int]int) {
 	}
 }
 
-// previewed returns the rows that a preview lists, as "result sign k n".
-func previewed(t *testing.T, output string) (rows []string) {
-	type difference struct {
-		Before []string `json:"production_rows"`
-		After  []string `json:"shadow_rows"`
+// preview is the output of weir diff --preview -o json.
+type preview struct {
+	Rows []struct {
+		Output, Row string
+		Deployed    int `json:"deployed_count"`
+		New         int `json:"new_count"`
 	}
-	var plan struct {
-		Objects []struct {
-			Preview struct {
-				State, Summary string
-				Outputs        []struct {
-					Name        string
-					Differences []difference
-				}
-			}
+	Objects []struct {
+		Name    string
+		Preview struct{ State, Summary string }
+	}
+}
+
+func (u *user) preview(dir string) (p preview) {
+	u.t.Helper()
+	output := u.weir("diff", dir, "--preview", "-o", "json")
+	if err := json.NewDecoder(strings.NewReader(output)).Decode(&p); err != nil {
+		u.t.Fatal(err, output)
+	}
+	return p
+}
+
+// changes returns the rows as "result sign k n", once for each copy that is added or removed.
+func (p preview) changes(t *testing.T) (rows []string) {
+	for _, r := range p.Rows {
+		var row struct{ K, N int }
+		if err := json.Unmarshal([]byte(r.Row), &row); err != nil {
+			t.Fatal(err, r.Row)
 		}
-	}
-	if err := json.NewDecoder(strings.NewReader(output)).Decode(&plan); err != nil {
-		t.Fatal(err, output)
-	}
-	for _, o := range plan.Objects {
-		if state := o.Preview.State; state == "failed" || state == "inconclusive" {
-			t.Error(o.Preview.Summary)
-		}
-		for _, result := range o.Preview.Outputs {
-			for _, d := range result.Differences {
-				for sign, listed := range map[string][]string{"-": d.Before, "+": d.After} {
-					for _, text := range listed {
-						var row struct{ K, N int }
-						if err := json.Unmarshal([]byte(text), &row); err != nil {
-							t.Fatal(err, text)
-						}
-						rows = append(rows, fmt.Sprint(result.Name, " ", sign, row.K, " ", row.N))
-					}
-				}
+		for sign, copies := range map[string]int{"-": r.Deployed - r.New, "+": r.New - r.Deployed} {
+			for range copies {
+				rows = append(rows, fmt.Sprint(r.Output, " ", sign, row.K, " ", row.N))
 			}
 		}
 	}
 	slices.Sort(rows)
 	return rows
+}
+
+// withoutResult returns the pipelines that have a report, but are neither identical nor different, as "name state".
+func (p preview) withoutResult() (pipelines []string) {
+	for _, o := range p.Objects {
+		if state := o.Preview.State; state != "" && state != "identical" && state != "different" {
+			pipelines = append(pipelines, o.Name+" "+state)
+		}
+	}
+	slices.Sort(pipelines)
+	return pipelines
 }
 
 func TestAPreviewListsExactlyTheRowsThatChange(t *testing.T) {
@@ -145,8 +155,12 @@ func TestAPreviewListsExactlyTheRowsThatChange(t *testing.T) {
 			}
 		}
 		slices.Sort(want)
-		if got := previewed(t, u.weir("diff", dir, "--preview", "-o", "json")); !slices.Equal(got, want) {
-			t.Fatalf("round %d, %+v:\ngot  %q\nwant %q", round, model, got, want)
+		var unknown []string
+		if !maps.Equal(before["sink sums"], model.results(sales)["sink sums"]) {
+			unknown = []string{"copy not_previewed", "count not_previewed"}
+		}
+		if p := u.preview(dir); !slices.Equal(p.changes(t), want) || !slices.Equal(p.withoutResult(), unknown) {
+			t.Fatalf("round %d, %+v:\ngot  %q\nwant %q and %q\n%+v", round, model, p.changes(t), want, unknown, p.Objects)
 		}
 		u.awaitResults(before)
 		u.contains(u.weir("apply", dir), "applied")
@@ -154,14 +168,14 @@ func TestAPreviewListsExactlyTheRowsThatChange(t *testing.T) {
 	u.contains(u.weir("savepoint", "list"), "no savepoints")
 }
 
-func TestAPreviewReadsNewSourcesAndNamesWhatItCannotCompute(t *testing.T) {
+func TestAPreviewReadsNewSources(t *testing.T) {
 	u, _ := withSales(t)
 	dir := t.TempDir()
 	write := func(topics, from string) {
 		writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {"+topics+"}", "a.sql", soldTable+`;
 			CREATE TABLE more (net INT) WITH ('connector' = 'topic', 'topic' = 'more', 'format' = 'json');
 			CREATE TABLE fresh (net INT) WITH ('connector' = 'topic', 'topic' = 'fresh', 'format' = 'json');
-			CREATE TABLE random (net INT) WITH ('connector' = 'datagen', 'number-of-rows' = '1');
+			CREATE TABLE numbers (net INT) WITH ('connector' = 'datagen', 'fields.net.kind' = 'sequence', 'fields.net.start' = '1', 'fields.net.end' = '4');
 			CREATE MATERIALIZED VIEW total AS SELECT SUM(net) AS n FROM (SELECT net FROM sales`+from+")",
 			"b.sql", "CREATE MATERIALIZED VIEW twice AS SELECT n * 2 AS n FROM total")
 	}
@@ -173,6 +187,6 @@ func TestAPreviewReadsNewSourcesAndNamesWhatItCannotCompute(t *testing.T) {
 	u.await("SELECT * FROM twice", "n\n220")
 	write("fresh: {}", " UNION ALL SELECT net FROM more UNION ALL SELECT net FROM fresh")
 	u.contains(u.weir("diff", dir, "--preview"), `deployed {"n":110}`, `new {"n":120}`, "= pipeline b: unchanged", `new {"n":240}`, "preview: different")
-	write("", " UNION ALL SELECT net FROM random")
-	u.contains(u.weir("diff", dir, "--preview"), "preview: failed", "uses the connector datagen", "it reads view total, which could not be previewed")
+	write("", " UNION ALL SELECT net FROM numbers")
+	u.contains(u.weir("diff", dir, "--preview"), `new {"n":120}`, `new {"n":240}`, "reads the current rows", "add -o json")
 }

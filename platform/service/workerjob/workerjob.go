@@ -1,5 +1,5 @@
 // Package workerjob admits, sends and runs the jobs of verifications and shadow runs. A controller posts a job as JSON, and
-// the worker responds with its result.
+// the worker responds with any number of parts, and then with its result.
 package workerjob
 
 import (
@@ -15,20 +15,24 @@ import (
 	"github.com/weirstream/weir/platform/service/query"
 )
 
-// The limits of a job and of its reply.
+// The limits of a job and of each reply.
 const (
 	maxJobBytes   = 512 << 20
 	maxReplyBytes = 256 << 20
 )
 
+// Send passes a part of a job's output to the controller, before the result. It blocks while the controller is not reading.
+type Send func(part json.RawMessage) error
+
+// reply is a part, or the end of a response.
 type reply[Result any] struct {
+	Part   json.RawMessage `json:",omitempty"`
 	Result Result
 	Error  string
 }
 
-// Serve executes a job until it ends or the controller disconnects. The caller authenticates the request. A call of signal
-// reaches the controller before the result does.
-func Serve[Job, Result any](response http.ResponseWriter, r *http.Request, execute func(ctx context.Context, job *Job, signal func()) (Result, error)) {
+// Serve executes a job until it ends or the controller disconnects. The caller authenticates the request.
+func Serve[Job, Result any](response http.ResponseWriter, r *http.Request, execute func(ctx context.Context, job *Job, send Send) (Result, error)) {
 	var job Job
 	body, err := io.ReadAll(http.MaxBytesReader(response, r.Body, maxJobBytes)) // to its end, so that a disconnect is noticed
 	if err == nil {
@@ -38,16 +42,22 @@ func Serve[Job, Result any](response http.ResponseWriter, r *http.Request, execu
 		http.Error(response, err.Error(), http.StatusBadRequest)
 		return
 	}
-	// Writes fail only if the controller is gone.
+	replies := json.NewEncoder(response)
+	send := func(part json.RawMessage) error {
+		if err := replies.Encode(reply[Result]{Part: part}); err != nil {
+			return err
+		}
+		return http.NewResponseController(response).Flush()
+	}
 	var out reply[Result]
-	if out.Result, err = execute(r.Context(), &job, func() { _ = http.NewResponseController(response).Flush() }); err != nil {
+	if out.Result, err = execute(r.Context(), &job, send); err != nil {
 		out.Error = err.Error()
 	}
-	_ = json.NewEncoder(response).Encode(out)
+	_ = replies.Encode(out) // it fails only if the controller is gone
 }
 
 // Post executes a job on the worker that serves url. It returns query.ErrNotStarted if another worker can be tried.
-func Post[Result any](ctx context.Context, client *http.Client, url, authorization string, job any, signal func()) (none Result, err error) {
+func Post[Result any](ctx context.Context, client *http.Client, url, authorization string, job any, receive Send) (none Result, err error) {
 	body, err := json.Marshal(job)
 	if err != nil {
 		return none, err
@@ -68,13 +78,20 @@ func Post[Result any](ctx context.Context, client *http.Client, url, authorizati
 	if response.StatusCode != http.StatusOK {
 		return none, fmt.Errorf("%w: %s", query.ErrNotStarted, response.Status)
 	}
-	signal()
-	var in reply[Result]
-	if err := json.NewDecoder(io.LimitReader(response.Body, maxReplyBytes)).Decode(&in); err != nil {
-		return none, fmt.Errorf("cannot read the worker's response: %w", err)
+	limited := &io.LimitedReader{R: response.Body}
+	for replies := json.NewDecoder(limited); ; {
+		var in reply[Result]
+		limited.N = maxReplyBytes
+		switch err := replies.Decode(&in); {
+		case err != nil:
+			return none, fmt.Errorf("cannot read the worker's response: %w", err)
+		case in.Error != "":
+			return none, errors.New(in.Error)
+		case in.Part == nil:
+			return in.Result, nil
+		}
+		if err := receive(in.Part); err != nil {
+			return none, err
+		}
 	}
-	if in.Error != "" {
-		return none, errors.New(in.Error)
-	}
-	return in.Result, nil
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
@@ -64,9 +63,10 @@ Each object is created (+), updated in place (~), rebuilt from history (*), drop
 or refused (!). The plan also lists every loss of state or records.
 
 With --preview, the server also computes the rebuilt results, and the command shows the
-stored rows that would change. Changed modules are then pushed, but not deployed.
+stored rows that would change: a sample as text, and all of them with -o json. Changed
+modules are then pushed, but not deployed.
 
-The exit code is 4 if an object is refused, and 1 if a pipeline cannot be previewed. With
+The exit code is 4 if an object is refused, and 1 if the preview of a pipeline fails. With
 --exit-code, it is 8 if there are changes.`,
 		Example: "  weir diff\n  weir diff ./billing --env production --exit-code\n  weir diff --preview\n  weir diff -o json",
 		Args:    atMostOne,
@@ -208,28 +208,20 @@ func (d *deployment) run(ctx context.Context, o *deployFlags) error {
 
 // review prints the plan without applying it.
 func (d *deployment) review(ctx context.Context, o *deployFlags) error {
-	if o.preview {
-		if err := d.preview(ctx); err != nil {
-			return err
-		}
-	}
-	if err := d.printPlan(o.output); err != nil {
-		return err
-	}
-	if d.has(func(o *weirv1.ObjectChange) bool { return o.GetPreview().GetState() == weirv1.ShadowRun_STATE_FAILED }) {
-		return said(ExitFailure)
-	}
-	return nil
-}
-
-func (d *deployment) printPlan(format outputFormat) error {
-	if format == formatJSON {
+	switch {
+	case o.preview:
+		return d.preview(ctx, o.output)
+	case o.output == formatJSON:
 		return cmp.Or(printJSON(d.env.Stdout, d.plan), d.reportProblems())
 	}
+	d.printPlan()
+	return d.reportProblems()
+}
+
+func (d *deployment) printPlan() {
 	if d.printObjects(d.plan.GetObjects()); !d.has(isChanged) {
 		fmt.Fprintf(d.env.Stdout, "project %s would not change\n", d.project.manifest.Name)
 	}
-	return d.reportProblems()
 }
 
 // outcomeSigns starts the line of an object in a plan.
@@ -255,13 +247,7 @@ func (a *app) printObjects(objects []*weirv1.ObjectChange) {
 			fmt.Fprintln(w, inset(p.red("loss: ")+loss))
 		}
 		if run := o.GetPreview(); run != nil {
-			var text strings.Builder
-			printDifferences(&text, p, run, "deployed", "new")
-			for _, note := range run.GetNotes() {
-				fmt.Fprintln(&text, "note:", note)
-			}
-			fmt.Fprintf(&text, "preview: %s: %s", enumWord(run.GetState().Descriptor(), run.GetState().Number()), run.GetSummary())
-			for line := range strings.SplitSeq(text.String(), "\n") {
+			for _, line := range previewLines(p, run) {
 				fmt.Fprintln(w, inset(line))
 			}
 		}

@@ -85,23 +85,6 @@ func (d *deployment) makePlan(ctx context.Context) error {
 	return nil
 }
 
-// preview adds the stored rows that would change to the plan, unless it has a refusal.
-func (d *deployment) preview(ctx context.Context) error {
-	if d.has(func(o *weirv1.ObjectChange) bool { return len(o.GetProblems()) > 0 }) || !d.has(isChanged) {
-		return nil
-	}
-	if err := d.pushModules(ctx); err != nil {
-		return err
-	}
-	p := d.startProgress(waiting("computing the rebuilt results"))
-	r, err := d.clients.changeSets.PreviewChangeSet(ctx, connect.NewRequest(&weirv1.PreviewChangeSetRequest{Namespace: d.namespace, Deployment: d.request}))
-	if p.end(); err != nil {
-		return fmt.Errorf("preview project %s: %w", d.project.manifest.Name, err)
-	}
-	d.plan.Objects = r.Msg.GetObjects()
-	return nil
-}
-
 // has reports whether an object of the plan satisfies a condition.
 func (d *deployment) has(condition func(*weirv1.ObjectChange) bool) bool {
 	return slices.ContainsFunc(d.plan.GetObjects(), condition)

@@ -669,6 +669,7 @@ type PreviewChangeSetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Deployment    *Deployment            `protobuf:"bytes,2,opt,name=deployment,proto3" json:"deployment,omitempty"`
+	AllRows       bool                   `protobuf:"varint,3,opt,name=all_rows,json=allRows,proto3" json:"all_rows,omitempty"` // Send every differing row before the plan, whose reports contain only a sample.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -717,10 +718,19 @@ func (x *PreviewChangeSetRequest) GetDeployment() *Deployment {
 	return nil
 }
 
+func (x *PreviewChangeSetRequest) GetAllRows() bool {
+	if x != nil {
+		return x.AllRows
+	}
+	return false
+}
+
+// PreviewChangeSetResponse contains rows, except for the last one of a stream, which contains the plan.
 type PreviewChangeSetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The plan, which also lists the unchanged pipelines that read a rebuilt view. With a refusal, nothing is previewed.
+	// The plan, which also lists the unchanged pipelines that read a changed view or topic. With a refusal, nothing is previewed.
 	Objects       []*ObjectChange `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"`
+	Rows          []*PreviewRow   `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"` // In no particular order.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -762,6 +772,98 @@ func (x *PreviewChangeSetResponse) GetObjects() []*ObjectChange {
 	return nil
 }
 
+func (x *PreviewChangeSetResponse) GetRows() []*PreviewRow {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+// PreviewRow is a stored row that a change set would add or remove. An update consists of two rows with the same key.
+type PreviewRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Pipeline      string                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	Output        string                 `protobuf:"bytes,2,opt,name=output,proto3" json:"output,omitempty"`                                     // As in ShadowOutput.name.
+	Key           string                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`                                           // As in ShadowDifference.
+	Row           string                 `protobuf:"bytes,4,opt,name=row,proto3" json:"row,omitempty"`                                           // A JSON object.
+	DeployedCount int64                  `protobuf:"varint,5,opt,name=deployed_count,json=deployedCount,proto3" json:"deployed_count,omitempty"` // How many times the result contains the row now.
+	NewCount      int64                  `protobuf:"varint,6,opt,name=new_count,json=newCount,proto3" json:"new_count,omitempty"`                // How many times the result would contain it.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PreviewRow) Reset() {
+	*x = PreviewRow{}
+	mi := &file_weir_v1_changeset_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PreviewRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PreviewRow) ProtoMessage() {}
+
+func (x *PreviewRow) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_changeset_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PreviewRow.ProtoReflect.Descriptor instead.
+func (*PreviewRow) Descriptor() ([]byte, []int) {
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *PreviewRow) GetPipeline() string {
+	if x != nil {
+		return x.Pipeline
+	}
+	return ""
+}
+
+func (x *PreviewRow) GetOutput() string {
+	if x != nil {
+		return x.Output
+	}
+	return ""
+}
+
+func (x *PreviewRow) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *PreviewRow) GetRow() string {
+	if x != nil {
+		return x.Row
+	}
+	return ""
+}
+
+func (x *PreviewRow) GetDeployedCount() int64 {
+	if x != nil {
+		return x.DeployedCount
+	}
+	return 0
+}
+
+func (x *PreviewRow) GetNewCount() int64 {
+	if x != nil {
+		return x.NewCount
+	}
+	return 0
+}
+
 type ApplyChangeSetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -774,7 +876,7 @@ type ApplyChangeSetRequest struct {
 
 func (x *ApplyChangeSetRequest) Reset() {
 	*x = ApplyChangeSetRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[10]
+	mi := &file_weir_v1_changeset_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -786,7 +888,7 @@ func (x *ApplyChangeSetRequest) String() string {
 func (*ApplyChangeSetRequest) ProtoMessage() {}
 
 func (x *ApplyChangeSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[10]
+	mi := &file_weir_v1_changeset_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -799,7 +901,7 @@ func (x *ApplyChangeSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyChangeSetRequest.ProtoReflect.Descriptor instead.
 func (*ApplyChangeSetRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{10}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ApplyChangeSetRequest) GetNamespace() string {
@@ -839,7 +941,7 @@ type ApplyChangeSetResponse struct {
 
 func (x *ApplyChangeSetResponse) Reset() {
 	*x = ApplyChangeSetResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[11]
+	mi := &file_weir_v1_changeset_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -851,7 +953,7 @@ func (x *ApplyChangeSetResponse) String() string {
 func (*ApplyChangeSetResponse) ProtoMessage() {}
 
 func (x *ApplyChangeSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[11]
+	mi := &file_weir_v1_changeset_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -864,7 +966,7 @@ func (x *ApplyChangeSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyChangeSetResponse.ProtoReflect.Descriptor instead.
 func (*ApplyChangeSetResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{11}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ApplyChangeSetResponse) GetChangeSet() *ChangeSet {
@@ -891,7 +993,7 @@ type ChangeSet struct {
 
 func (x *ChangeSet) Reset() {
 	*x = ChangeSet{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[12]
+	mi := &file_weir_v1_changeset_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -903,7 +1005,7 @@ func (x *ChangeSet) String() string {
 func (*ChangeSet) ProtoMessage() {}
 
 func (x *ChangeSet) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[12]
+	mi := &file_weir_v1_changeset_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -916,7 +1018,7 @@ func (x *ChangeSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSet.ProtoReflect.Descriptor instead.
 func (*ChangeSet) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{12}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ChangeSet) GetId() uint64 {
@@ -994,7 +1096,7 @@ type StoredChangeSet struct {
 
 func (x *StoredChangeSet) Reset() {
 	*x = StoredChangeSet{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[13]
+	mi := &file_weir_v1_changeset_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1006,7 +1108,7 @@ func (x *StoredChangeSet) String() string {
 func (*StoredChangeSet) ProtoMessage() {}
 
 func (x *StoredChangeSet) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[13]
+	mi := &file_weir_v1_changeset_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1019,7 +1121,7 @@ func (x *StoredChangeSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredChangeSet.ProtoReflect.Descriptor instead.
 func (*StoredChangeSet) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{13}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *StoredChangeSet) GetProject() *Project {
@@ -1053,7 +1155,7 @@ type ListChangeSetsRequest struct {
 
 func (x *ListChangeSetsRequest) Reset() {
 	*x = ListChangeSetsRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[14]
+	mi := &file_weir_v1_changeset_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1065,7 +1167,7 @@ func (x *ListChangeSetsRequest) String() string {
 func (*ListChangeSetsRequest) ProtoMessage() {}
 
 func (x *ListChangeSetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[14]
+	mi := &file_weir_v1_changeset_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1078,7 +1180,7 @@ func (x *ListChangeSetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangeSetsRequest.ProtoReflect.Descriptor instead.
 func (*ListChangeSetsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{14}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListChangeSetsRequest) GetNamespace() string {
@@ -1104,7 +1206,7 @@ type ListChangeSetsResponse struct {
 
 func (x *ListChangeSetsResponse) Reset() {
 	*x = ListChangeSetsResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[15]
+	mi := &file_weir_v1_changeset_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1116,7 +1218,7 @@ func (x *ListChangeSetsResponse) String() string {
 func (*ListChangeSetsResponse) ProtoMessage() {}
 
 func (x *ListChangeSetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[15]
+	mi := &file_weir_v1_changeset_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1129,7 +1231,7 @@ func (x *ListChangeSetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChangeSetsResponse.ProtoReflect.Descriptor instead.
 func (*ListChangeSetsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{15}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListChangeSetsResponse) GetChangeSets() []*ChangeSet {
@@ -1149,7 +1251,7 @@ type GetChangeSetRequest struct {
 
 func (x *GetChangeSetRequest) Reset() {
 	*x = GetChangeSetRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[16]
+	mi := &file_weir_v1_changeset_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1161,7 +1263,7 @@ func (x *GetChangeSetRequest) String() string {
 func (*GetChangeSetRequest) ProtoMessage() {}
 
 func (x *GetChangeSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[16]
+	mi := &file_weir_v1_changeset_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1174,7 +1276,7 @@ func (x *GetChangeSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeSetRequest.ProtoReflect.Descriptor instead.
 func (*GetChangeSetRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{16}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetChangeSetRequest) GetNamespace() string {
@@ -1200,7 +1302,7 @@ type GetChangeSetResponse struct {
 
 func (x *GetChangeSetResponse) Reset() {
 	*x = GetChangeSetResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[17]
+	mi := &file_weir_v1_changeset_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1314,7 @@ func (x *GetChangeSetResponse) String() string {
 func (*GetChangeSetResponse) ProtoMessage() {}
 
 func (x *GetChangeSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[17]
+	mi := &file_weir_v1_changeset_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1327,7 @@ func (x *GetChangeSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChangeSetResponse.ProtoReflect.Descriptor instead.
 func (*GetChangeSetResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{17}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetChangeSetResponse) GetChangeSet() *ChangeSet {
@@ -1245,7 +1347,7 @@ type CancelChangeSetRequest struct {
 
 func (x *CancelChangeSetRequest) Reset() {
 	*x = CancelChangeSetRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[18]
+	mi := &file_weir_v1_changeset_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1257,7 +1359,7 @@ func (x *CancelChangeSetRequest) String() string {
 func (*CancelChangeSetRequest) ProtoMessage() {}
 
 func (x *CancelChangeSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[18]
+	mi := &file_weir_v1_changeset_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1270,7 +1372,7 @@ func (x *CancelChangeSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelChangeSetRequest.ProtoReflect.Descriptor instead.
 func (*CancelChangeSetRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{18}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CancelChangeSetRequest) GetNamespace() string {
@@ -1295,7 +1397,7 @@ type CancelChangeSetResponse struct {
 
 func (x *CancelChangeSetResponse) Reset() {
 	*x = CancelChangeSetResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[19]
+	mi := &file_weir_v1_changeset_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1409,7 @@ func (x *CancelChangeSetResponse) String() string {
 func (*CancelChangeSetResponse) ProtoMessage() {}
 
 func (x *CancelChangeSetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[19]
+	mi := &file_weir_v1_changeset_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1422,7 @@ func (x *CancelChangeSetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelChangeSetResponse.ProtoReflect.Descriptor instead.
 func (*CancelChangeSetResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{19}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{20}
 }
 
 type ListDependenciesRequest struct {
@@ -1332,7 +1434,7 @@ type ListDependenciesRequest struct {
 
 func (x *ListDependenciesRequest) Reset() {
 	*x = ListDependenciesRequest{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[20]
+	mi := &file_weir_v1_changeset_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1344,7 +1446,7 @@ func (x *ListDependenciesRequest) String() string {
 func (*ListDependenciesRequest) ProtoMessage() {}
 
 func (x *ListDependenciesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[20]
+	mi := &file_weir_v1_changeset_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1357,7 +1459,7 @@ func (x *ListDependenciesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDependenciesRequest.ProtoReflect.Descriptor instead.
 func (*ListDependenciesRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{20}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListDependenciesRequest) GetNamespace() string {
@@ -1376,7 +1478,7 @@ type ListDependenciesResponse struct {
 
 func (x *ListDependenciesResponse) Reset() {
 	*x = ListDependenciesResponse{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[21]
+	mi := &file_weir_v1_changeset_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1490,7 @@ func (x *ListDependenciesResponse) String() string {
 func (*ListDependenciesResponse) ProtoMessage() {}
 
 func (x *ListDependenciesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[21]
+	mi := &file_weir_v1_changeset_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1503,7 @@ func (x *ListDependenciesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDependenciesResponse.ProtoReflect.Descriptor instead.
 func (*ListDependenciesResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{21}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListDependenciesResponse) GetNodes() []*DependencyNode {
@@ -1426,7 +1528,7 @@ type DependencyNode struct {
 
 func (x *DependencyNode) Reset() {
 	*x = DependencyNode{}
-	mi := &file_weir_v1_changeset_proto_msgTypes[22]
+	mi := &file_weir_v1_changeset_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1438,7 +1540,7 @@ func (x *DependencyNode) String() string {
 func (*DependencyNode) ProtoMessage() {}
 
 func (x *DependencyNode) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_changeset_proto_msgTypes[22]
+	mi := &file_weir_v1_changeset_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1451,7 +1553,7 @@ func (x *DependencyNode) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DependencyNode.ProtoReflect.Descriptor instead.
 func (*DependencyNode) Descriptor() ([]byte, []int) {
-	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{22}
+	return file_weir_v1_changeset_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DependencyNode) GetId() string {
@@ -1555,14 +1657,24 @@ const file_weir_v1_changeset_proto_rawDesc = "" +
 	"\rlocal_modules\x18\x03 \x03(\v2\x14.weir.v1.LocalModuleR\flocalModules\"`\n" +
 	"\x15PlanChangeSetResponse\x12/\n" +
 	"\aobjects\x18\x01 \x03(\v2\x15.weir.v1.ObjectChangeR\aobjects\x12\x16\n" +
-	"\x06digest\x18\x02 \x01(\tR\x06digest\"l\n" +
+	"\x06digest\x18\x02 \x01(\tR\x06digest\"\x87\x01\n" +
 	"\x17PreviewChangeSetRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x123\n" +
 	"\n" +
 	"deployment\x18\x02 \x01(\v2\x13.weir.v1.DeploymentR\n" +
-	"deployment\"K\n" +
+	"deployment\x12\x19\n" +
+	"\ball_rows\x18\x03 \x01(\bR\aallRows\"t\n" +
 	"\x18PreviewChangeSetResponse\x12/\n" +
-	"\aobjects\x18\x01 \x03(\v2\x15.weir.v1.ObjectChangeR\aobjects\"\xa7\x01\n" +
+	"\aobjects\x18\x01 \x03(\v2\x15.weir.v1.ObjectChangeR\aobjects\x12'\n" +
+	"\x04rows\x18\x02 \x03(\v2\x13.weir.v1.PreviewRowR\x04rows\"\xa8\x01\n" +
+	"\n" +
+	"PreviewRow\x12\x1a\n" +
+	"\bpipeline\x18\x01 \x01(\tR\bpipeline\x12\x16\n" +
+	"\x06output\x18\x02 \x01(\tR\x06output\x12\x10\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x10\n" +
+	"\x03row\x18\x04 \x01(\tR\x03row\x12%\n" +
+	"\x0edeployed_count\x18\x05 \x01(\x03R\rdeployedCount\x12\x1b\n" +
+	"\tnew_count\x18\x06 \x01(\x03R\bnewCount\"\xa7\x01\n" +
 	"\x15ApplyChangeSetRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x123\n" +
 	"\n" +
@@ -1612,10 +1724,10 @@ const file_weir_v1_changeset_proto_rawDesc = "" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x18\n" +
 	"\aproject\x18\x04 \x01(\tR\aproject\x12\x12\n" +
-	"\x04uses\x18\x05 \x03(\tR\x04uses2\xec\x04\n" +
+	"\x04uses\x18\x05 \x03(\tR\x04uses2\xee\x04\n" +
 	"\x10ChangeSetService\x12N\n" +
-	"\rPlanChangeSet\x12\x1d.weir.v1.PlanChangeSetRequest\x1a\x1e.weir.v1.PlanChangeSetResponse\x12W\n" +
-	"\x10PreviewChangeSet\x12 .weir.v1.PreviewChangeSetRequest\x1a!.weir.v1.PreviewChangeSetResponse\x12Q\n" +
+	"\rPlanChangeSet\x12\x1d.weir.v1.PlanChangeSetRequest\x1a\x1e.weir.v1.PlanChangeSetResponse\x12Y\n" +
+	"\x10PreviewChangeSet\x12 .weir.v1.PreviewChangeSetRequest\x1a!.weir.v1.PreviewChangeSetResponse0\x01\x12Q\n" +
 	"\x0eApplyChangeSet\x12\x1e.weir.v1.ApplyChangeSetRequest\x1a\x1f.weir.v1.ApplyChangeSetResponse\x12V\n" +
 	"\x0eListChangeSets\x12\x1e.weir.v1.ListChangeSetsRequest\x1a\x1f.weir.v1.ListChangeSetsResponse\"\x03\x90\x02\x01\x12P\n" +
 	"\fGetChangeSet\x12\x1c.weir.v1.GetChangeSetRequest\x1a\x1d.weir.v1.GetChangeSetResponse\"\x03\x90\x02\x01\x12T\n" +
@@ -1635,7 +1747,7 @@ func file_weir_v1_changeset_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_changeset_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_weir_v1_changeset_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_weir_v1_changeset_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_weir_v1_changeset_proto_goTypes = []any{
 	(ObjectChange_Outcome)(0),        // 0: weir.v1.ObjectChange.Outcome
 	(*Project)(nil),                  // 1: weir.v1.Project
@@ -1648,69 +1760,71 @@ var file_weir_v1_changeset_proto_goTypes = []any{
 	(*PlanChangeSetResponse)(nil),    // 8: weir.v1.PlanChangeSetResponse
 	(*PreviewChangeSetRequest)(nil),  // 9: weir.v1.PreviewChangeSetRequest
 	(*PreviewChangeSetResponse)(nil), // 10: weir.v1.PreviewChangeSetResponse
-	(*ApplyChangeSetRequest)(nil),    // 11: weir.v1.ApplyChangeSetRequest
-	(*ApplyChangeSetResponse)(nil),   // 12: weir.v1.ApplyChangeSetResponse
-	(*ChangeSet)(nil),                // 13: weir.v1.ChangeSet
-	(*StoredChangeSet)(nil),          // 14: weir.v1.StoredChangeSet
-	(*ListChangeSetsRequest)(nil),    // 15: weir.v1.ListChangeSetsRequest
-	(*ListChangeSetsResponse)(nil),   // 16: weir.v1.ListChangeSetsResponse
-	(*GetChangeSetRequest)(nil),      // 17: weir.v1.GetChangeSetRequest
-	(*GetChangeSetResponse)(nil),     // 18: weir.v1.GetChangeSetResponse
-	(*CancelChangeSetRequest)(nil),   // 19: weir.v1.CancelChangeSetRequest
-	(*CancelChangeSetResponse)(nil),  // 20: weir.v1.CancelChangeSetResponse
-	(*ListDependenciesRequest)(nil),  // 21: weir.v1.ListDependenciesRequest
-	(*ListDependenciesResponse)(nil), // 22: weir.v1.ListDependenciesResponse
-	(*DependencyNode)(nil),           // 23: weir.v1.DependencyNode
-	nil,                              // 24: weir.v1.Project.ModuleVersionsEntry
-	(*Problem)(nil),                  // 25: weir.v1.Problem
-	(*ShadowRun)(nil),                // 26: weir.v1.ShadowRun
-	(*LocalModule)(nil),              // 27: weir.v1.LocalModule
-	(*timestamppb.Timestamp)(nil),    // 28: google.protobuf.Timestamp
+	(*PreviewRow)(nil),               // 11: weir.v1.PreviewRow
+	(*ApplyChangeSetRequest)(nil),    // 12: weir.v1.ApplyChangeSetRequest
+	(*ApplyChangeSetResponse)(nil),   // 13: weir.v1.ApplyChangeSetResponse
+	(*ChangeSet)(nil),                // 14: weir.v1.ChangeSet
+	(*StoredChangeSet)(nil),          // 15: weir.v1.StoredChangeSet
+	(*ListChangeSetsRequest)(nil),    // 16: weir.v1.ListChangeSetsRequest
+	(*ListChangeSetsResponse)(nil),   // 17: weir.v1.ListChangeSetsResponse
+	(*GetChangeSetRequest)(nil),      // 18: weir.v1.GetChangeSetRequest
+	(*GetChangeSetResponse)(nil),     // 19: weir.v1.GetChangeSetResponse
+	(*CancelChangeSetRequest)(nil),   // 20: weir.v1.CancelChangeSetRequest
+	(*CancelChangeSetResponse)(nil),  // 21: weir.v1.CancelChangeSetResponse
+	(*ListDependenciesRequest)(nil),  // 22: weir.v1.ListDependenciesRequest
+	(*ListDependenciesResponse)(nil), // 23: weir.v1.ListDependenciesResponse
+	(*DependencyNode)(nil),           // 24: weir.v1.DependencyNode
+	nil,                              // 25: weir.v1.Project.ModuleVersionsEntry
+	(*Problem)(nil),                  // 26: weir.v1.Problem
+	(*ShadowRun)(nil),                // 27: weir.v1.ShadowRun
+	(*LocalModule)(nil),              // 28: weir.v1.LocalModule
+	(*timestamppb.Timestamp)(nil),    // 29: google.protobuf.Timestamp
 }
 var file_weir_v1_changeset_proto_depIdxs = []int32{
 	3,  // 0: weir.v1.Project.files:type_name -> weir.v1.ProjectFile
 	4,  // 1: weir.v1.Project.topics:type_name -> weir.v1.ProjectTopic
-	24, // 2: weir.v1.Project.module_versions:type_name -> weir.v1.Project.ModuleVersionsEntry
+	25, // 2: weir.v1.Project.module_versions:type_name -> weir.v1.Project.ModuleVersionsEntry
 	2,  // 3: weir.v1.Project.schedules:type_name -> weir.v1.ProjectSchedule
 	1,  // 4: weir.v1.Deployment.project:type_name -> weir.v1.Project
 	0,  // 5: weir.v1.ObjectChange.outcome:type_name -> weir.v1.ObjectChange.Outcome
-	25, // 6: weir.v1.ObjectChange.warnings:type_name -> weir.v1.Problem
-	25, // 7: weir.v1.ObjectChange.problems:type_name -> weir.v1.Problem
-	26, // 8: weir.v1.ObjectChange.preview:type_name -> weir.v1.ShadowRun
+	26, // 6: weir.v1.ObjectChange.warnings:type_name -> weir.v1.Problem
+	26, // 7: weir.v1.ObjectChange.problems:type_name -> weir.v1.Problem
+	27, // 8: weir.v1.ObjectChange.preview:type_name -> weir.v1.ShadowRun
 	5,  // 9: weir.v1.PlanChangeSetRequest.deployment:type_name -> weir.v1.Deployment
-	27, // 10: weir.v1.PlanChangeSetRequest.local_modules:type_name -> weir.v1.LocalModule
+	28, // 10: weir.v1.PlanChangeSetRequest.local_modules:type_name -> weir.v1.LocalModule
 	6,  // 11: weir.v1.PlanChangeSetResponse.objects:type_name -> weir.v1.ObjectChange
 	5,  // 12: weir.v1.PreviewChangeSetRequest.deployment:type_name -> weir.v1.Deployment
 	6,  // 13: weir.v1.PreviewChangeSetResponse.objects:type_name -> weir.v1.ObjectChange
-	5,  // 14: weir.v1.ApplyChangeSetRequest.deployment:type_name -> weir.v1.Deployment
-	13, // 15: weir.v1.ApplyChangeSetResponse.change_set:type_name -> weir.v1.ChangeSet
-	28, // 16: weir.v1.ChangeSet.created:type_name -> google.protobuf.Timestamp
-	28, // 17: weir.v1.ChangeSet.since:type_name -> google.protobuf.Timestamp
-	6,  // 18: weir.v1.ChangeSet.objects:type_name -> weir.v1.ObjectChange
-	1,  // 19: weir.v1.StoredChangeSet.project:type_name -> weir.v1.Project
-	6,  // 20: weir.v1.StoredChangeSet.objects:type_name -> weir.v1.ObjectChange
-	13, // 21: weir.v1.ListChangeSetsResponse.change_sets:type_name -> weir.v1.ChangeSet
-	13, // 22: weir.v1.GetChangeSetResponse.change_set:type_name -> weir.v1.ChangeSet
-	23, // 23: weir.v1.ListDependenciesResponse.nodes:type_name -> weir.v1.DependencyNode
-	7,  // 24: weir.v1.ChangeSetService.PlanChangeSet:input_type -> weir.v1.PlanChangeSetRequest
-	9,  // 25: weir.v1.ChangeSetService.PreviewChangeSet:input_type -> weir.v1.PreviewChangeSetRequest
-	11, // 26: weir.v1.ChangeSetService.ApplyChangeSet:input_type -> weir.v1.ApplyChangeSetRequest
-	15, // 27: weir.v1.ChangeSetService.ListChangeSets:input_type -> weir.v1.ListChangeSetsRequest
-	17, // 28: weir.v1.ChangeSetService.GetChangeSet:input_type -> weir.v1.GetChangeSetRequest
-	19, // 29: weir.v1.ChangeSetService.CancelChangeSet:input_type -> weir.v1.CancelChangeSetRequest
-	21, // 30: weir.v1.ChangeSetService.ListDependencies:input_type -> weir.v1.ListDependenciesRequest
-	8,  // 31: weir.v1.ChangeSetService.PlanChangeSet:output_type -> weir.v1.PlanChangeSetResponse
-	10, // 32: weir.v1.ChangeSetService.PreviewChangeSet:output_type -> weir.v1.PreviewChangeSetResponse
-	12, // 33: weir.v1.ChangeSetService.ApplyChangeSet:output_type -> weir.v1.ApplyChangeSetResponse
-	16, // 34: weir.v1.ChangeSetService.ListChangeSets:output_type -> weir.v1.ListChangeSetsResponse
-	18, // 35: weir.v1.ChangeSetService.GetChangeSet:output_type -> weir.v1.GetChangeSetResponse
-	20, // 36: weir.v1.ChangeSetService.CancelChangeSet:output_type -> weir.v1.CancelChangeSetResponse
-	22, // 37: weir.v1.ChangeSetService.ListDependencies:output_type -> weir.v1.ListDependenciesResponse
-	31, // [31:38] is the sub-list for method output_type
-	24, // [24:31] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	11, // 14: weir.v1.PreviewChangeSetResponse.rows:type_name -> weir.v1.PreviewRow
+	5,  // 15: weir.v1.ApplyChangeSetRequest.deployment:type_name -> weir.v1.Deployment
+	14, // 16: weir.v1.ApplyChangeSetResponse.change_set:type_name -> weir.v1.ChangeSet
+	29, // 17: weir.v1.ChangeSet.created:type_name -> google.protobuf.Timestamp
+	29, // 18: weir.v1.ChangeSet.since:type_name -> google.protobuf.Timestamp
+	6,  // 19: weir.v1.ChangeSet.objects:type_name -> weir.v1.ObjectChange
+	1,  // 20: weir.v1.StoredChangeSet.project:type_name -> weir.v1.Project
+	6,  // 21: weir.v1.StoredChangeSet.objects:type_name -> weir.v1.ObjectChange
+	14, // 22: weir.v1.ListChangeSetsResponse.change_sets:type_name -> weir.v1.ChangeSet
+	14, // 23: weir.v1.GetChangeSetResponse.change_set:type_name -> weir.v1.ChangeSet
+	24, // 24: weir.v1.ListDependenciesResponse.nodes:type_name -> weir.v1.DependencyNode
+	7,  // 25: weir.v1.ChangeSetService.PlanChangeSet:input_type -> weir.v1.PlanChangeSetRequest
+	9,  // 26: weir.v1.ChangeSetService.PreviewChangeSet:input_type -> weir.v1.PreviewChangeSetRequest
+	12, // 27: weir.v1.ChangeSetService.ApplyChangeSet:input_type -> weir.v1.ApplyChangeSetRequest
+	16, // 28: weir.v1.ChangeSetService.ListChangeSets:input_type -> weir.v1.ListChangeSetsRequest
+	18, // 29: weir.v1.ChangeSetService.GetChangeSet:input_type -> weir.v1.GetChangeSetRequest
+	20, // 30: weir.v1.ChangeSetService.CancelChangeSet:input_type -> weir.v1.CancelChangeSetRequest
+	22, // 31: weir.v1.ChangeSetService.ListDependencies:input_type -> weir.v1.ListDependenciesRequest
+	8,  // 32: weir.v1.ChangeSetService.PlanChangeSet:output_type -> weir.v1.PlanChangeSetResponse
+	10, // 33: weir.v1.ChangeSetService.PreviewChangeSet:output_type -> weir.v1.PreviewChangeSetResponse
+	13, // 34: weir.v1.ChangeSetService.ApplyChangeSet:output_type -> weir.v1.ApplyChangeSetResponse
+	17, // 35: weir.v1.ChangeSetService.ListChangeSets:output_type -> weir.v1.ListChangeSetsResponse
+	19, // 36: weir.v1.ChangeSetService.GetChangeSet:output_type -> weir.v1.GetChangeSetResponse
+	21, // 37: weir.v1.ChangeSetService.CancelChangeSet:output_type -> weir.v1.CancelChangeSetResponse
+	23, // 38: weir.v1.ChangeSetService.ListDependencies:output_type -> weir.v1.ListDependenciesResponse
+	32, // [32:39] is the sub-list for method output_type
+	25, // [25:32] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_changeset_proto_init() }
@@ -1726,7 +1840,7 @@ func file_weir_v1_changeset_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_changeset_proto_rawDesc), len(file_weir_v1_changeset_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,14 +25,15 @@ const (
 type ShadowRun_State int32
 
 const (
-	ShadowRun_STATE_UNSPECIFIED  ShadowRun_State = 0
-	ShadowRun_STATE_WAITING      ShadowRun_State = 1 // Production is reading the input.
-	ShadowRun_STATE_COMPARING    ShadowRun_State = 2
-	ShadowRun_STATE_IDENTICAL    ShadowRun_State = 3
-	ShadowRun_STATE_DIFFERENT    ShadowRun_State = 4
-	ShadowRun_STATE_INCONCLUSIVE ShadowRun_State = 5 // No difference was found, but the comparison is empty or incomplete.
-	ShadowRun_STATE_FAILED       ShadowRun_State = 6
-	ShadowRun_STATE_CANCELED     ShadowRun_State = 7
+	ShadowRun_STATE_UNSPECIFIED   ShadowRun_State = 0
+	ShadowRun_STATE_WAITING       ShadowRun_State = 1 // Production is reading the input.
+	ShadowRun_STATE_COMPARING     ShadowRun_State = 2
+	ShadowRun_STATE_IDENTICAL     ShadowRun_State = 3
+	ShadowRun_STATE_DIFFERENT     ShadowRun_State = 4
+	ShadowRun_STATE_INCONCLUSIVE  ShadowRun_State = 5 // No difference was found, but the comparison is empty or incomplete.
+	ShadowRun_STATE_FAILED        ShadowRun_State = 6
+	ShadowRun_STATE_CANCELED      ShadowRun_State = 7
+	ShadowRun_STATE_NOT_PREVIEWED ShadowRun_State = 8 // A preview cannot compute the results of the pipeline. The summary contains the cause.
 )
 
 // Enum value maps for ShadowRun_State.
@@ -46,16 +47,18 @@ var (
 		5: "STATE_INCONCLUSIVE",
 		6: "STATE_FAILED",
 		7: "STATE_CANCELED",
+		8: "STATE_NOT_PREVIEWED",
 	}
 	ShadowRun_State_value = map[string]int32{
-		"STATE_UNSPECIFIED":  0,
-		"STATE_WAITING":      1,
-		"STATE_COMPARING":    2,
-		"STATE_IDENTICAL":    3,
-		"STATE_DIFFERENT":    4,
-		"STATE_INCONCLUSIVE": 5,
-		"STATE_FAILED":       6,
-		"STATE_CANCELED":     7,
+		"STATE_UNSPECIFIED":   0,
+		"STATE_WAITING":       1,
+		"STATE_COMPARING":     2,
+		"STATE_IDENTICAL":     3,
+		"STATE_DIFFERENT":     4,
+		"STATE_INCONCLUSIVE":  5,
+		"STATE_FAILED":        6,
+		"STATE_CANCELED":      7,
+		"STATE_NOT_PREVIEWED": 8,
 	}
 )
 
@@ -882,7 +885,7 @@ const file_weir_v1_shadow_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1a\n" +
 	"\bpipeline\x18\x02 \x01(\tR\bpipeline\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\"\x19\n" +
-	"\x17CancelShadowRunResponse\"\xba\x04\n" +
+	"\x17CancelShadowRunResponse\"\xd3\x04\n" +
 	"\tShadowRun\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12.\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x18.weir.v1.ShadowRun.StateR\x05state\x12\x18\n" +
@@ -895,7 +898,7 @@ const file_weir_v1_shadow_proto_rawDesc = "" +
 	"\aoutputs\x18\b \x03(\v2\x15.weir.v1.ShadowOutputR\aoutputs\x12C\n" +
 	"\x10unanswered_calls\x18\t \x03(\v2\x18.weir.v1.UnansweredCallsR\x0funansweredCalls\x12\x14\n" +
 	"\x05notes\x18\n" +
-	" \x03(\tR\x05notes\"\xae\x01\n" +
+	" \x03(\tR\x05notes\"\xc7\x01\n" +
 	"\x05State\x12\x15\n" +
 	"\x11STATE_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTATE_WAITING\x10\x01\x12\x13\n" +
@@ -904,7 +907,8 @@ const file_weir_v1_shadow_proto_rawDesc = "" +
 	"\x0fSTATE_DIFFERENT\x10\x04\x12\x16\n" +
 	"\x12STATE_INCONCLUSIVE\x10\x05\x12\x10\n" +
 	"\fSTATE_FAILED\x10\x06\x12\x12\n" +
-	"\x0eSTATE_CANCELED\x10\a\"\xac\x01\n" +
+	"\x0eSTATE_CANCELED\x10\a\x12\x17\n" +
+	"\x13STATE_NOT_PREVIEWED\x10\b\"\xac\x01\n" +
 	"\fShadowOutput\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x10\n" +
 	"\x03key\x18\x02 \x03(\tR\x03key\x12\x12\n" +

@@ -67,6 +67,8 @@ type PreviewStep struct {
 	Plan     *ShadowPlan
 	// Empty contains the keys of the topics that do not exist yet.
 	Empty []string
+	// Rows, unless it is nil, receives all differing rows, in pages.
+	Rows func([]*weirv1.PreviewRow) error
 }
 
 // PlanShadow plans the file of a shadow run to continue from a savepoint. Without a savepoint, it only validates the file.

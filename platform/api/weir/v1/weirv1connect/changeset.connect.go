@@ -62,7 +62,7 @@ type ChangeSetServiceClient interface {
 	PlanChangeSet(context.Context, *connect.Request[v1.PlanChangeSetRequest]) (*connect.Response[v1.PlanChangeSetResponse], error)
 	// PreviewChangeSet computes the results that a deployment would rebuild, and compares them with the stored rows. It deploys
 	// nothing. The project's modules must have been pushed.
-	PreviewChangeSet(context.Context, *connect.Request[v1.PreviewChangeSetRequest]) (*connect.Response[v1.PreviewChangeSetResponse], error)
+	PreviewChangeSet(context.Context, *connect.Request[v1.PreviewChangeSetRequest]) (*connect.ServerStreamForClient[v1.PreviewChangeSetResponse], error)
 	// ApplyChangeSet starts a planned deployment, which continues without the client. GetChangeSet reports its progress.
 	ApplyChangeSet(context.Context, *connect.Request[v1.ApplyChangeSetRequest]) (*connect.Response[v1.ApplyChangeSetResponse], error)
 	// ListChangeSets lists the retained change sets, newest first, without their plans.
@@ -150,8 +150,8 @@ func (c *changeSetServiceClient) PlanChangeSet(ctx context.Context, req *connect
 }
 
 // PreviewChangeSet calls weir.v1.ChangeSetService.PreviewChangeSet.
-func (c *changeSetServiceClient) PreviewChangeSet(ctx context.Context, req *connect.Request[v1.PreviewChangeSetRequest]) (*connect.Response[v1.PreviewChangeSetResponse], error) {
-	return c.previewChangeSet.CallUnary(ctx, req)
+func (c *changeSetServiceClient) PreviewChangeSet(ctx context.Context, req *connect.Request[v1.PreviewChangeSetRequest]) (*connect.ServerStreamForClient[v1.PreviewChangeSetResponse], error) {
+	return c.previewChangeSet.CallServerStream(ctx, req)
 }
 
 // ApplyChangeSet calls weir.v1.ChangeSetService.ApplyChangeSet.
@@ -185,7 +185,7 @@ type ChangeSetServiceHandler interface {
 	PlanChangeSet(context.Context, *connect.Request[v1.PlanChangeSetRequest]) (*connect.Response[v1.PlanChangeSetResponse], error)
 	// PreviewChangeSet computes the results that a deployment would rebuild, and compares them with the stored rows. It deploys
 	// nothing. The project's modules must have been pushed.
-	PreviewChangeSet(context.Context, *connect.Request[v1.PreviewChangeSetRequest]) (*connect.Response[v1.PreviewChangeSetResponse], error)
+	PreviewChangeSet(context.Context, *connect.Request[v1.PreviewChangeSetRequest], *connect.ServerStream[v1.PreviewChangeSetResponse]) error
 	// ApplyChangeSet starts a planned deployment, which continues without the client. GetChangeSet reports its progress.
 	ApplyChangeSet(context.Context, *connect.Request[v1.ApplyChangeSetRequest]) (*connect.Response[v1.ApplyChangeSetResponse], error)
 	// ListChangeSets lists the retained change sets, newest first, without their plans.
@@ -210,7 +210,7 @@ func NewChangeSetServiceHandler(svc ChangeSetServiceHandler, opts ...connect.Han
 		connect.WithSchema(changeSetServiceMethods.ByName("PlanChangeSet")),
 		connect.WithHandlerOptions(opts...),
 	)
-	changeSetServicePreviewChangeSetHandler := connect.NewUnaryHandler(
+	changeSetServicePreviewChangeSetHandler := connect.NewServerStreamHandler(
 		ChangeSetServicePreviewChangeSetProcedure,
 		svc.PreviewChangeSet,
 		connect.WithSchema(changeSetServiceMethods.ByName("PreviewChangeSet")),
@@ -278,8 +278,8 @@ func (UnimplementedChangeSetServiceHandler) PlanChangeSet(context.Context, *conn
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ChangeSetService.PlanChangeSet is not implemented"))
 }
 
-func (UnimplementedChangeSetServiceHandler) PreviewChangeSet(context.Context, *connect.Request[v1.PreviewChangeSetRequest]) (*connect.Response[v1.PreviewChangeSetResponse], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ChangeSetService.PreviewChangeSet is not implemented"))
+func (UnimplementedChangeSetServiceHandler) PreviewChangeSet(context.Context, *connect.Request[v1.PreviewChangeSetRequest], *connect.ServerStream[v1.PreviewChangeSetResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ChangeSetService.PreviewChangeSet is not implemented"))
 }
 
 func (UnimplementedChangeSetServiceHandler) ApplyChangeSet(context.Context, *connect.Request[v1.ApplyChangeSetRequest]) (*connect.Response[v1.ApplyChangeSetResponse], error) {
