@@ -1,19 +1,12 @@
 import { useQuery } from '@tanstack/react-query'
-import { type ShadowOutput, type ShadowRun, ShadowRun_State } from '../api/gen/weir/v1/shadow_pb'
+import { type ShadowRun, ShadowRun_State } from '../api/gen/weir/v1/shadow_pb'
 import { shadows } from '../api/more'
 import { useFilter } from '../app/place'
 import { ago, count, duration, moment } from '../format/format'
 import { Act } from '../ui/Act'
 import { Table } from '../ui/Table'
 import { Show, viewOf } from '../ui/view'
-import { Rows } from './DifferingRows'
-
-const tones: Partial<Record<ShadowRun_State, string>> = {
-  [ShadowRun_State.IDENTICAL]: 'good',
-  [ShadowRun_State.DIFFERENT]: 'bad',
-  [ShadowRun_State.FAILED]: 'bad',
-  [ShadowRun_State.INCONCLUSIVE]: 'hot',
-}
+import { Output, Result } from './ShadowReport'
 
 const isActive = (run: ShadowRun) => run.state === ShadowRun_State.WAITING || run.state === ShadowRun_State.COMPARING
 
@@ -41,7 +34,7 @@ export default function ShadowRuns({ namespace, name }: { namespace: string; nam
               { name: 'Duration', cell: (r) => duration(Number(r.durationMs)) },
               { name: 'Revision', number: true, cell: (r) => String(r.revision) },
               { name: 'Input records', number: true, cell: (r) => !isActive(r) && count(r.inputRecords) },
-              { name: 'Result', cell: (r) => <span className={`state ${tones[r.state] ?? 'rest'}`}>{ShadowRun_State[r.state].toLowerCase()}</span> },
+              { name: 'Result', cell: (r) => <Result state={r.state} /> },
               {
                 name: 'Actions',
                 cell: (r) =>
@@ -87,34 +80,10 @@ function Report({ namespace, name, id }: { namespace: string; name: string; id: 
             />
           )}
           {run?.outputs.map((output) => (
-            <Output key={output.name} output={output} />
+            <Output key={output.name} output={output} before="Production" after="Shadow" />
           ))}
         </>
       )}
     </Show>
-  )
-}
-
-function Output({ output }: { output: ShadowOutput }) {
-  const { name, keys, differingKeys, differences } = output
-  return (
-    <>
-      <h3>
-        {name}: {count(differingKeys)} of {count(keys)} keys differ
-      </h3>
-      {differingKeys > differences.length && <p className="dim">The first {count(differences.length)} keys are shown.</p>}
-      {differences.length > 0 && (
-        <Table
-          caption={`Differing keys of ${name}`}
-          rows={differences}
-          rowKey={(d) => d.key}
-          columns={[
-            { name: `Key (${output.key.join(', ')})`, className: 'mono', cell: (d) => d.key },
-            { name: 'Production', cell: (d) => <Rows rows={d.productionRows} /> },
-            { name: 'Shadow', cell: (d) => <Rows rows={d.shadowRows} /> },
-          ]}
-        />
-      )}
-    </>
   )
 }

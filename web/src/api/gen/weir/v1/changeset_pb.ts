@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/changeset.proto.
  */
 export const file_weir_v1_changeset: GenFile = /*@__PURE__*/
-  fileDesc("Chd3ZWlyL3YxL2NoYW5nZXNldC5wcm90bxIHd2Vpci52MSKXAgoHUHJvamVjdBIMCgRuYW1lGAEgASgJEiMKBWZpbGVzGAIgAygLMhQud2Vpci52MS5Qcm9qZWN0RmlsZRIlCgZ0b3BpY3MYAyADKAsyFS53ZWlyLnYxLlByb2plY3RUb3BpYxIPCgdzZWNyZXRzGAQgAygJEj0KD21vZHVsZV92ZXJzaW9ucxgFIAMoCzIkLndlaXIudjEuUHJvamVjdC5Nb2R1bGVWZXJzaW9uc0VudHJ5EisKCXNjaGVkdWxlcxgGIAMoCzIYLndlaXIudjEuUHJvamVjdFNjaGVkdWxlGjUKE01vZHVsZVZlcnNpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJgCg9Qcm9qZWN0U2NoZWR1bGUSDAoEbmFtZRgBIAEoCRIQCgh3b3JrZmxvdxgCIAEoCRIMCgRjcm9uGAMgASgJEhEKCXRpbWVfem9uZRgEIAEoCRIMCgRqc29uGAUgASgJIikKC1Byb2plY3RGaWxlEgwKBHBhdGgYASABKAkSDAoEdGV4dBgCIAEoCSJXCgxQcm9qZWN0VG9waWMSDAoEbmFtZRgBIAEoCRISCgpwYXJ0aXRpb25zGAIgASgNEhIKCm1heF9hZ2VfbXMYAyABKAQSEQoJbWF4X2J5dGVzGAQgASgEImAKCkRlcGxveW1lbnQSIQoHcHJvamVjdBgBIAEoCzIQLndlaXIudjEuUHJvamVjdBIPCgdyZXN0b3JlGAIgASgEEg8KB3JlYnVpbGQYAyADKAkSDQoFYWRvcHQYBCABKAgirgMKDE9iamVjdENoYW5nZRIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSLgoHb3V0Y29tZRgDIAEoDjIdLndlaXIudjEuT2JqZWN0Q2hhbmdlLk91dGNvbWUSDAoEZmlsZRgEIAEoCRIPCgdkZXRhaWxzGAUgAygJEg4KBmxvc3NlcxgGIAMoCRIiCgh3YXJuaW5ncxgHIAMoCzIQLndlaXIudjEuUHJvYmxlbRIiCghwcm9ibGVtcxgIIAMoCzIQLndlaXIudjEuUHJvYmxlbRIRCglkZXBlbmRlbnQYCSABKAgSIwoHcHJldmlldxgKIAEoCzISLndlaXIudjEuU2hhZG93UnVuIqIBCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIVChFPVVRDT01FX1VOQ0hBTkdFRBABEhMKD09VVENPTUVfQ1JFQVRFRBACEhMKD09VVENPTUVfVVBEQVRFRBADEhMKD09VVENPTUVfUkVCVUlMVBAEEhMKD09VVENPTUVfRFJPUFBFRBAFEhMKD09VVENPTUVfUkVGVVNFRBAGIn8KFFBsYW5DaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRInCgpkZXBsb3ltZW50GAIgASgLMhMud2Vpci52MS5EZXBsb3ltZW50EisKDWxvY2FsX21vZHVsZXMYAyADKAsyFC53ZWlyLnYxLkxvY2FsTW9kdWxlIk8KFVBsYW5DaGFuZ2VTZXRSZXNwb25zZRImCgdvYmplY3RzGAEgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2USDgoGZGlnZXN0GAIgASgJIlUKF1ByZXZpZXdDaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRInCgpkZXBsb3ltZW50GAIgASgLMhMud2Vpci52MS5EZXBsb3ltZW50IkIKGFByZXZpZXdDaGFuZ2VTZXRSZXNwb25zZRImCgdvYmplY3RzGAEgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2UiegoVQXBwbHlDaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRInCgpkZXBsb3ltZW50GAIgASgLMhMud2Vpci52MS5EZXBsb3ltZW50Eg4KBmRpZ2VzdBgDIAEoCRIVCg1hY2NlcHRfbG9zc2VzGAQgAygJIkAKFkFwcGx5Q2hhbmdlU2V0UmVzcG9uc2USJgoKY2hhbmdlX3NldBgBIAEoCzISLndlaXIudjEuQ2hhbmdlU2V0IuUBCglDaGFuZ2VTZXQSCgoCaWQYASABKAQSDwoHcHJvamVjdBgCIAEoCRINCgVzdGF0ZRgDIAEoCRIKCgJieRgEIAEoCRIrCgdjcmVhdGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgVzaW5jZRgGIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFZXJyb3IYByABKAkSEQoJd2FpdHNfZm9yGAggASgJEiYKB29iamVjdHMYCSADKAsyFS53ZWlyLnYxLk9iamVjdENoYW5nZSJxCg9TdG9yZWRDaGFuZ2VTZXQSIQoHcHJvamVjdBgBIAEoCzIQLndlaXIudjEuUHJvamVjdBImCgdvYmplY3RzGAIgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2USEwoLdW5zY2hlZHVsZWQYAyADKAkiOwoVTGlzdENoYW5nZVNldHNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIPCgdwcm9qZWN0GAIgASgJIkEKFkxpc3RDaGFuZ2VTZXRzUmVzcG9uc2USJwoLY2hhbmdlX3NldHMYASADKAsyEi53ZWlyLnYxLkNoYW5nZVNldCI0ChNHZXRDaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIKCgJpZBgCIAEoBCI+ChRHZXRDaGFuZ2VTZXRSZXNwb25zZRImCgpjaGFuZ2Vfc2V0GAEgASgLMhIud2Vpci52MS5DaGFuZ2VTZXQiNwoWQ2FuY2VsQ2hhbmdlU2V0UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSCgoCaWQYAiABKAQiGQoXQ2FuY2VsQ2hhbmdlU2V0UmVzcG9uc2UiLAoXTGlzdERlcGVuZGVuY2llc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJIkIKGExpc3REZXBlbmRlbmNpZXNSZXNwb25zZRImCgVub2RlcxgBIAMoCzIXLndlaXIudjEuRGVwZW5kZW5jeU5vZGUiVwoORGVwZW5kZW5jeU5vZGUSCgoCaWQYASABKAkSDAoEa2luZBgCIAEoCRIMCgRuYW1lGAMgASgJEg8KB3Byb2plY3QYBCABKAkSDAoEdXNlcxgFIAMoCTLsBAoQQ2hhbmdlU2V0U2VydmljZRJOCg1QbGFuQ2hhbmdlU2V0Eh0ud2Vpci52MS5QbGFuQ2hhbmdlU2V0UmVxdWVzdBoeLndlaXIudjEuUGxhbkNoYW5nZVNldFJlc3BvbnNlElcKEFByZXZpZXdDaGFuZ2VTZXQSIC53ZWlyLnYxLlByZXZpZXdDaGFuZ2VTZXRSZXF1ZXN0GiEud2Vpci52MS5QcmV2aWV3Q2hhbmdlU2V0UmVzcG9uc2USUQoOQXBwbHlDaGFuZ2VTZXQSHi53ZWlyLnYxLkFwcGx5Q2hhbmdlU2V0UmVxdWVzdBofLndlaXIudjEuQXBwbHlDaGFuZ2VTZXRSZXNwb25zZRJWCg5MaXN0Q2hhbmdlU2V0cxIeLndlaXIudjEuTGlzdENoYW5nZVNldHNSZXF1ZXN0Gh8ud2Vpci52MS5MaXN0Q2hhbmdlU2V0c1Jlc3BvbnNlIgOQAgESUAoMR2V0Q2hhbmdlU2V0Ehwud2Vpci52MS5HZXRDaGFuZ2VTZXRSZXF1ZXN0Gh0ud2Vpci52MS5HZXRDaGFuZ2VTZXRSZXNwb25zZSIDkAIBElQKD0NhbmNlbENoYW5nZVNldBIfLndlaXIudjEuQ2FuY2VsQ2hhbmdlU2V0UmVxdWVzdBogLndlaXIudjEuQ2FuY2VsQ2hhbmdlU2V0UmVzcG9uc2USXAoQTGlzdERlcGVuZGVuY2llcxIgLndlaXIudjEuTGlzdERlcGVuZGVuY2llc1JlcXVlc3QaIS53ZWlyLnYxLkxpc3REZXBlbmRlbmNpZXNSZXNwb25zZSIDkAIBQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_google_protobuf_timestamp, file_weir_v1_pipeline, file_weir_v1_shadow]);
+  fileDesc("Chd3ZWlyL3YxL2NoYW5nZXNldC5wcm90bxIHd2Vpci52MSKXAgoHUHJvamVjdBIMCgRuYW1lGAEgASgJEiMKBWZpbGVzGAIgAygLMhQud2Vpci52MS5Qcm9qZWN0RmlsZRIlCgZ0b3BpY3MYAyADKAsyFS53ZWlyLnYxLlByb2plY3RUb3BpYxIPCgdzZWNyZXRzGAQgAygJEj0KD21vZHVsZV92ZXJzaW9ucxgFIAMoCzIkLndlaXIudjEuUHJvamVjdC5Nb2R1bGVWZXJzaW9uc0VudHJ5EisKCXNjaGVkdWxlcxgGIAMoCzIYLndlaXIudjEuUHJvamVjdFNjaGVkdWxlGjUKE01vZHVsZVZlcnNpb25zRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASJgCg9Qcm9qZWN0U2NoZWR1bGUSDAoEbmFtZRgBIAEoCRIQCgh3b3JrZmxvdxgCIAEoCRIMCgRjcm9uGAMgASgJEhEKCXRpbWVfem9uZRgEIAEoCRIMCgRqc29uGAUgASgJIikKC1Byb2plY3RGaWxlEgwKBHBhdGgYASABKAkSDAoEdGV4dBgCIAEoCSJXCgxQcm9qZWN0VG9waWMSDAoEbmFtZRgBIAEoCRISCgpwYXJ0aXRpb25zGAIgASgNEhIKCm1heF9hZ2VfbXMYAyABKAQSEQoJbWF4X2J5dGVzGAQgASgEImAKCkRlcGxveW1lbnQSIQoHcHJvamVjdBgBIAEoCzIQLndlaXIudjEuUHJvamVjdBIPCgdyZXN0b3JlGAIgASgEEg8KB3JlYnVpbGQYAyADKAkSDQoFYWRvcHQYBCABKAgirgMKDE9iamVjdENoYW5nZRIMCgRraW5kGAEgASgJEgwKBG5hbWUYAiABKAkSLgoHb3V0Y29tZRgDIAEoDjIdLndlaXIudjEuT2JqZWN0Q2hhbmdlLk91dGNvbWUSDAoEZmlsZRgEIAEoCRIPCgdkZXRhaWxzGAUgAygJEg4KBmxvc3NlcxgGIAMoCRIiCgh3YXJuaW5ncxgHIAMoCzIQLndlaXIudjEuUHJvYmxlbRIiCghwcm9ibGVtcxgIIAMoCzIQLndlaXIudjEuUHJvYmxlbRIRCglkZXBlbmRlbnQYCSABKAgSIwoHcHJldmlldxgKIAEoCzISLndlaXIudjEuU2hhZG93UnVuIqIBCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIVChFPVVRDT01FX1VOQ0hBTkdFRBABEhMKD09VVENPTUVfQ1JFQVRFRBACEhMKD09VVENPTUVfVVBEQVRFRBADEhMKD09VVENPTUVfUkVCVUlMVBAEEhMKD09VVENPTUVfRFJPUFBFRBAFEhMKD09VVENPTUVfUkVGVVNFRBAGIn8KFFBsYW5DaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRInCgpkZXBsb3ltZW50GAIgASgLMhMud2Vpci52MS5EZXBsb3ltZW50EisKDWxvY2FsX21vZHVsZXMYAyADKAsyFC53ZWlyLnYxLkxvY2FsTW9kdWxlIk8KFVBsYW5DaGFuZ2VTZXRSZXNwb25zZRImCgdvYmplY3RzGAEgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2USDgoGZGlnZXN0GAIgASgJImcKF1ByZXZpZXdDaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRInCgpkZXBsb3ltZW50GAIgASgLMhMud2Vpci52MS5EZXBsb3ltZW50EhAKCGFsbF9yb3dzGAMgASgIImUKGFByZXZpZXdDaGFuZ2VTZXRSZXNwb25zZRImCgdvYmplY3RzGAEgAygLMhUud2Vpci52MS5PYmplY3RDaGFuZ2USIQoEcm93cxgCIAMoCzITLndlaXIudjEuUHJldmlld1JvdyJzCgpQcmV2aWV3Um93EhAKCHBpcGVsaW5lGAEgASgJEg4KBm91dHB1dBgCIAEoCRILCgNrZXkYAyABKAkSCwoDcm93GAQgASgJEhYKDmRlcGxveWVkX2NvdW50GAUgASgDEhEKCW5ld19jb3VudBgGIAEoAyJ6ChVBcHBseUNoYW5nZVNldFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEicKCmRlcGxveW1lbnQYAiABKAsyEy53ZWlyLnYxLkRlcGxveW1lbnQSDgoGZGlnZXN0GAMgASgJEhUKDWFjY2VwdF9sb3NzZXMYBCADKAkiQAoWQXBwbHlDaGFuZ2VTZXRSZXNwb25zZRImCgpjaGFuZ2Vfc2V0GAEgASgLMhIud2Vpci52MS5DaGFuZ2VTZXQi5QEKCUNoYW5nZVNldBIKCgJpZBgBIAEoBBIPCgdwcm9qZWN0GAIgASgJEg0KBXN0YXRlGAMgASgJEgoKAmJ5GAQgASgJEisKB2NyZWF0ZWQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKBXNpbmNlGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgVlcnJvchgHIAEoCRIRCgl3YWl0c19mb3IYCCABKAkSJgoHb2JqZWN0cxgJIAMoCzIVLndlaXIudjEuT2JqZWN0Q2hhbmdlInEKD1N0b3JlZENoYW5nZVNldBIhCgdwcm9qZWN0GAEgASgLMhAud2Vpci52MS5Qcm9qZWN0EiYKB29iamVjdHMYAiADKAsyFS53ZWlyLnYxLk9iamVjdENoYW5nZRITCgt1bnNjaGVkdWxlZBgDIAMoCSI7ChVMaXN0Q2hhbmdlU2V0c1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg8KB3Byb2plY3QYAiABKAkiQQoWTGlzdENoYW5nZVNldHNSZXNwb25zZRInCgtjaGFuZ2Vfc2V0cxgBIAMoCzISLndlaXIudjEuQ2hhbmdlU2V0IjQKE0dldENoYW5nZVNldFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgoKAmlkGAIgASgEIj4KFEdldENoYW5nZVNldFJlc3BvbnNlEiYKCmNoYW5nZV9zZXQYASABKAsyEi53ZWlyLnYxLkNoYW5nZVNldCI3ChZDYW5jZWxDaGFuZ2VTZXRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIKCgJpZBgCIAEoBCIZChdDYW5jZWxDaGFuZ2VTZXRSZXNwb25zZSIsChdMaXN0RGVwZW5kZW5jaWVzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiQgoYTGlzdERlcGVuZGVuY2llc1Jlc3BvbnNlEiYKBW5vZGVzGAEgAygLMhcud2Vpci52MS5EZXBlbmRlbmN5Tm9kZSJXCg5EZXBlbmRlbmN5Tm9kZRIKCgJpZBgBIAEoCRIMCgRraW5kGAIgASgJEgwKBG5hbWUYAyABKAkSDwoHcHJvamVjdBgEIAEoCRIMCgR1c2VzGAUgAygJMu4EChBDaGFuZ2VTZXRTZXJ2aWNlEk4KDVBsYW5DaGFuZ2VTZXQSHS53ZWlyLnYxLlBsYW5DaGFuZ2VTZXRSZXF1ZXN0Gh4ud2Vpci52MS5QbGFuQ2hhbmdlU2V0UmVzcG9uc2USWQoQUHJldmlld0NoYW5nZVNldBIgLndlaXIudjEuUHJldmlld0NoYW5nZVNldFJlcXVlc3QaIS53ZWlyLnYxLlByZXZpZXdDaGFuZ2VTZXRSZXNwb25zZTABElEKDkFwcGx5Q2hhbmdlU2V0Eh4ud2Vpci52MS5BcHBseUNoYW5nZVNldFJlcXVlc3QaHy53ZWlyLnYxLkFwcGx5Q2hhbmdlU2V0UmVzcG9uc2USVgoOTGlzdENoYW5nZVNldHMSHi53ZWlyLnYxLkxpc3RDaGFuZ2VTZXRzUmVxdWVzdBofLndlaXIudjEuTGlzdENoYW5nZVNldHNSZXNwb25zZSIDkAIBElAKDEdldENoYW5nZVNldBIcLndlaXIudjEuR2V0Q2hhbmdlU2V0UmVxdWVzdBodLndlaXIudjEuR2V0Q2hhbmdlU2V0UmVzcG9uc2UiA5ACARJUCg9DYW5jZWxDaGFuZ2VTZXQSHy53ZWlyLnYxLkNhbmNlbENoYW5nZVNldFJlcXVlc3QaIC53ZWlyLnYxLkNhbmNlbENoYW5nZVNldFJlc3BvbnNlElwKEExpc3REZXBlbmRlbmNpZXMSIC53ZWlyLnYxLkxpc3REZXBlbmRlbmNpZXNSZXF1ZXN0GiEud2Vpci52MS5MaXN0RGVwZW5kZW5jaWVzUmVzcG9uc2UiA5ACAUI4WjZnaXRodWIuY29tL3dlaXJzdHJlYW0vd2Vpci9wbGF0Zm9ybS9hcGkvd2Vpci92MTt3ZWlydjFiBnByb3RvMw", [file_google_protobuf_timestamp, file_weir_v1_pipeline, file_weir_v1_shadow]);
 
 /**
  * Project contains the desired definitions of all objects that a project owns.
@@ -403,6 +403,13 @@ export type PreviewChangeSetRequest = Message<"weir.v1.PreviewChangeSetRequest">
    * @generated from field: weir.v1.Deployment deployment = 2;
    */
   deployment?: Deployment | undefined;
+
+  /**
+   * Send every differing row before the plan, whose reports contain only a sample.
+   *
+   * @generated from field: bool all_rows = 3;
+   */
+  allRows: boolean;
 };
 
 /**
@@ -413,15 +420,24 @@ export const PreviewChangeSetRequestSchema: GenMessage<PreviewChangeSetRequest> 
   messageDesc(file_weir_v1_changeset, 8);
 
 /**
+ * PreviewChangeSetResponse contains rows, except for the last one of a stream, which contains the plan.
+ *
  * @generated from message weir.v1.PreviewChangeSetResponse
  */
 export type PreviewChangeSetResponse = Message<"weir.v1.PreviewChangeSetResponse"> & {
   /**
-   * The plan, which also lists the unchanged pipelines that read a rebuilt view. With a refusal, nothing is previewed.
+   * The plan, which also lists the unchanged pipelines that read a changed view or topic. With a refusal, nothing is previewed.
    *
    * @generated from field: repeated weir.v1.ObjectChange objects = 1;
    */
   objects: ObjectChange[];
+
+  /**
+   * In no particular order.
+   *
+   * @generated from field: repeated weir.v1.PreviewRow rows = 2;
+   */
+  rows: PreviewRow[];
 };
 
 /**
@@ -430,6 +446,60 @@ export type PreviewChangeSetResponse = Message<"weir.v1.PreviewChangeSetResponse
  */
 export const PreviewChangeSetResponseSchema: GenMessage<PreviewChangeSetResponse> = /*@__PURE__*/
   messageDesc(file_weir_v1_changeset, 9);
+
+/**
+ * PreviewRow is a stored row that a change set would add or remove. An update consists of two rows with the same key.
+ *
+ * @generated from message weir.v1.PreviewRow
+ */
+export type PreviewRow = Message<"weir.v1.PreviewRow"> & {
+  /**
+   * @generated from field: string pipeline = 1;
+   */
+  pipeline: string;
+
+  /**
+   * As in ShadowOutput.name.
+   *
+   * @generated from field: string output = 2;
+   */
+  output: string;
+
+  /**
+   * As in ShadowDifference.
+   *
+   * @generated from field: string key = 3;
+   */
+  key: string;
+
+  /**
+   * A JSON object.
+   *
+   * @generated from field: string row = 4;
+   */
+  row: string;
+
+  /**
+   * How many times the result contains the row now.
+   *
+   * @generated from field: int64 deployed_count = 5;
+   */
+  deployedCount: bigint;
+
+  /**
+   * How many times the result would contain it.
+   *
+   * @generated from field: int64 new_count = 6;
+   */
+  newCount: bigint;
+};
+
+/**
+ * Describes the message weir.v1.PreviewRow.
+ * Use `create(PreviewRowSchema)` to create a new message.
+ */
+export const PreviewRowSchema: GenMessage<PreviewRow> = /*@__PURE__*/
+  messageDesc(file_weir_v1_changeset, 10);
 
 /**
  * @generated from message weir.v1.ApplyChangeSetRequest
@@ -465,7 +535,7 @@ export type ApplyChangeSetRequest = Message<"weir.v1.ApplyChangeSetRequest"> & {
  * Use `create(ApplyChangeSetRequestSchema)` to create a new message.
  */
 export const ApplyChangeSetRequestSchema: GenMessage<ApplyChangeSetRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 10);
+  messageDesc(file_weir_v1_changeset, 11);
 
 /**
  * @generated from message weir.v1.ApplyChangeSetResponse
@@ -484,7 +554,7 @@ export type ApplyChangeSetResponse = Message<"weir.v1.ApplyChangeSetResponse"> &
  * Use `create(ApplyChangeSetResponseSchema)` to create a new message.
  */
 export const ApplyChangeSetResponseSchema: GenMessage<ApplyChangeSetResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 11);
+  messageDesc(file_weir_v1_changeset, 12);
 
 /**
  * @generated from message weir.v1.ChangeSet
@@ -555,7 +625,7 @@ export type ChangeSet = Message<"weir.v1.ChangeSet"> & {
  * Use `create(ChangeSetSchema)` to create a new message.
  */
 export const ChangeSetSchema: GenMessage<ChangeSet> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 12);
+  messageDesc(file_weir_v1_changeset, 13);
 
 /**
  * StoredChangeSet is the format in which the server stores the contents of a change set.
@@ -586,7 +656,7 @@ export type StoredChangeSet = Message<"weir.v1.StoredChangeSet"> & {
  * Use `create(StoredChangeSetSchema)` to create a new message.
  */
 export const StoredChangeSetSchema: GenMessage<StoredChangeSet> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 13);
+  messageDesc(file_weir_v1_changeset, 14);
 
 /**
  * @generated from message weir.v1.ListChangeSetsRequest
@@ -610,7 +680,7 @@ export type ListChangeSetsRequest = Message<"weir.v1.ListChangeSetsRequest"> & {
  * Use `create(ListChangeSetsRequestSchema)` to create a new message.
  */
 export const ListChangeSetsRequestSchema: GenMessage<ListChangeSetsRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 14);
+  messageDesc(file_weir_v1_changeset, 15);
 
 /**
  * @generated from message weir.v1.ListChangeSetsResponse
@@ -627,7 +697,7 @@ export type ListChangeSetsResponse = Message<"weir.v1.ListChangeSetsResponse"> &
  * Use `create(ListChangeSetsResponseSchema)` to create a new message.
  */
 export const ListChangeSetsResponseSchema: GenMessage<ListChangeSetsResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 15);
+  messageDesc(file_weir_v1_changeset, 16);
 
 /**
  * @generated from message weir.v1.GetChangeSetRequest
@@ -649,7 +719,7 @@ export type GetChangeSetRequest = Message<"weir.v1.GetChangeSetRequest"> & {
  * Use `create(GetChangeSetRequestSchema)` to create a new message.
  */
 export const GetChangeSetRequestSchema: GenMessage<GetChangeSetRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 16);
+  messageDesc(file_weir_v1_changeset, 17);
 
 /**
  * @generated from message weir.v1.GetChangeSetResponse
@@ -666,7 +736,7 @@ export type GetChangeSetResponse = Message<"weir.v1.GetChangeSetResponse"> & {
  * Use `create(GetChangeSetResponseSchema)` to create a new message.
  */
 export const GetChangeSetResponseSchema: GenMessage<GetChangeSetResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 17);
+  messageDesc(file_weir_v1_changeset, 18);
 
 /**
  * @generated from message weir.v1.CancelChangeSetRequest
@@ -688,7 +758,7 @@ export type CancelChangeSetRequest = Message<"weir.v1.CancelChangeSetRequest"> &
  * Use `create(CancelChangeSetRequestSchema)` to create a new message.
  */
 export const CancelChangeSetRequestSchema: GenMessage<CancelChangeSetRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 18);
+  messageDesc(file_weir_v1_changeset, 19);
 
 /**
  * @generated from message weir.v1.CancelChangeSetResponse
@@ -701,7 +771,7 @@ export type CancelChangeSetResponse = Message<"weir.v1.CancelChangeSetResponse">
  * Use `create(CancelChangeSetResponseSchema)` to create a new message.
  */
 export const CancelChangeSetResponseSchema: GenMessage<CancelChangeSetResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 19);
+  messageDesc(file_weir_v1_changeset, 20);
 
 /**
  * @generated from message weir.v1.ListDependenciesRequest
@@ -718,7 +788,7 @@ export type ListDependenciesRequest = Message<"weir.v1.ListDependenciesRequest">
  * Use `create(ListDependenciesRequestSchema)` to create a new message.
  */
 export const ListDependenciesRequestSchema: GenMessage<ListDependenciesRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 20);
+  messageDesc(file_weir_v1_changeset, 21);
 
 /**
  * @generated from message weir.v1.ListDependenciesResponse
@@ -735,7 +805,7 @@ export type ListDependenciesResponse = Message<"weir.v1.ListDependenciesResponse
  * Use `create(ListDependenciesResponseSchema)` to create a new message.
  */
 export const ListDependenciesResponseSchema: GenMessage<ListDependenciesResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 21);
+  messageDesc(file_weir_v1_changeset, 22);
 
 /**
  * DependencyNode is an object of a namespace.
@@ -782,7 +852,7 @@ export type DependencyNode = Message<"weir.v1.DependencyNode"> & {
  * Use `create(DependencyNodeSchema)` to create a new message.
  */
 export const DependencyNodeSchema: GenMessage<DependencyNode> = /*@__PURE__*/
-  messageDesc(file_weir_v1_changeset, 22);
+  messageDesc(file_weir_v1_changeset, 23);
 
 /**
  * ChangeSetService deploys projects. A change set changes several objects of a namespace in one step.
@@ -807,7 +877,7 @@ export const ChangeSetService: GenService<{
    * @generated from rpc weir.v1.ChangeSetService.PreviewChangeSet
    */
   previewChangeSet: {
-    methodKind: "unary";
+    methodKind: "server_streaming";
     input: typeof PreviewChangeSetRequestSchema;
     output: typeof PreviewChangeSetResponseSchema;
   },
