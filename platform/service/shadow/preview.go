@@ -11,6 +11,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/workerjob"
@@ -61,6 +62,7 @@ func (s *Service) planPreview(ctx context.Context, id, namespace string, steps [
 	f := &forking{service: s, job: job, views: views, forks: map[string]*catalog.Savepoint{}, failures: map[string]error{}}
 	for _, step := range steps {
 		next := &Job{ID: id, Fork: &catalog.Savepoint{Namespace: namespace, Pipeline: step.Name, Created: service.Now()}, Plan: step.Plan, Empty: step.Empty, Final: true, AllRows: step.Rows != nil}
+		next.UID = cluster.QueryUID + id + "." + namespace // subjects the connectors of a new pipeline to the allowlists of the namespace
 		err := checkRecomputable(step.Plan.Graph, true)
 		if err == nil {
 			err = f.prepare(ctx, next, step.Pipeline)

@@ -55,7 +55,7 @@ func (p *previewing) load(r *execution) (err error) {
 	if r.Report != nil {
 		return nil
 	}
-	if r.UID == "" { // the pipeline is new
+	if r.Fork.ID == "" { // the pipeline is new
 		r.fork = &cut{Savepoint: r.Fork, graph: &jobgraph.Graph{}, manifest: &snapshot.Manifest{}}
 	} else if r.fork, err = loadCut(r.Context, r.worker.Blobs, r.Fork); err != nil {
 		return err

@@ -98,3 +98,17 @@ func TestAPreviewReadsLookupTablesAndNamesWhatItCannotCompute(t *testing.T) {
 	}
 	u.contains(u.weir("diff", dir, "--preview"), "makes external calls", "uses the connector datagen", "not previewed: it reads view labels, which is not previewed")
 }
+
+func TestThePreviewOfANewPipelineObeysTheAllowlistsOfItsNamespace(t *testing.T) {
+	u, _ := withSales(t)
+	dir, input := t.TempDir(), t.TempDir()
+	const view = "; CREATE MATERIALIZED VIEW total AS SELECT SUM(net) AS n FROM sales"
+	u.weir("namespace", "create", "team")
+	u.weir("namespace", "limit", "team", "--directories", "none")
+	writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {sold: {}}", "a.sql", soldTable+view)
+	u.contains(u.weir("apply", dir, "--namespace", "team"), "applied")
+	writeProject(t, input, "sold.json", `{"net":5}`)
+	writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {sold: {}}",
+		"b.sql", fmt.Sprintf("CREATE TABLE sales (net INT) WITH ('connector' = 'file', 'path' = '%s/sold.json', 'format' = 'json')", input)+view)
+	u.contains(u.weir("diff", dir, "--namespace", "team", "--preview"), "preview: failed", "namespace team")
+}
