@@ -70,6 +70,7 @@ type written struct {
 // Parse reads the files of a project. The meter can be nil. It returns an error if the meter stops it.
 func Parse(meter *budget.Meter, files []File) (*Project, error) {
 	p := &Project{files: map[catalog.Object]string{}}
+	incomplete := false // a file with a syntax error can define tables that the others refer to
 	for _, f := range files {
 		text := strings.TrimPrefix(f.Text, "\ufeff")
 		if !IsSQL(f.Path) {
@@ -80,7 +81,17 @@ func Parse(meter *budget.Meter, files []File) (*Project, error) {
 		if script.SQL.Stopped != nil {
 			return nil, script.SQL.Stopped
 		}
-		p.addScript(meter, f.Path, script)
+		for _, e := range script.SQL.Errors {
+			p.reject(f.Path, script.ProblemAt(e))
+		}
+		if len(script.SQL.Errors) > 0 {
+			incomplete = true
+		} else {
+			p.addScript(meter, f.Path, script)
+		}
+	}
+	if incomplete {
+		return p, nil
 	}
 	for _, w := range p.written {
 		statement, err := w.script.StoredForm(w.Definition, w.zone, p.like(1))
@@ -135,9 +146,6 @@ func (p *Project) addScript(meter *budget.Meter, file string, script *frontend.S
 	reject := func(at syntax.Node, hint, message string) {
 		p.reject(file, script.ProblemAt(&syntax.Error{Span: at.At(), Message: message, Hint: hint}))
 	}
-	for _, e := range script.SQL.Errors {
-		p.reject(file, script.ProblemAt(e))
-	}
 	var persistent []syntax.Span
 	var local []syntax.Statement
 	zone := ""
@@ -160,7 +168,7 @@ func (p *Project) addScript(meter *budget.Meter, file string, script *frontend.S
 	if slices.ContainsFunc(local, sqlfile.IsQuery) {
 		pipeline := frontend.Parse(meter, frontend.OfFile([]byte(without(script.SQL.Text, persistent)), file))
 		p.addPipeline(file, pipeline.Name(), pipeline)
-	} else if len(local) > 0 && len(script.SQL.Errors) == 0 {
+	} else if len(local) > 0 {
 		reject(local[0], "move it to the file of the pipeline that requires it", "this statement applies only to its file, which has no INSERT and no materialized view")
 	}
 }

@@ -108,6 +108,9 @@ func (r *reader) compile() {
 	for _, e := range r.source.Errors {
 		r.problem(e)
 	}
+	if len(r.source.Errors) > 0 {
+		return // an invalid statement can define anything that the others use, so their errors could be false
+	}
 	if r.source.Parsed == nil { // otherwise its dialect has checked them
 		r.checkQualifiers()
 	}
