@@ -25,6 +25,7 @@ type Definition struct {
 	Verb      string           // CREATE, ALTER, DROP or INSERT
 	Kind      string           // empty if the statement is not a definition
 	Path      []syntax.Name    // of the object, or of the table of an INSERT
+	NewName   *syntax.Name     // of RENAME TO; nil for other statements
 
 	Replace, Force, Cascade bool
 	Conditional             bool // IF EXISTS or IF NOT EXISTS
@@ -40,6 +41,10 @@ func (d *Definition) Name() syntax.Name { return d.Path[len(d.Path)-1] }
 func (d *Definition) Deploys() bool {
 	return d.Verb != "DROP" && !d.Temporary && (d.Kind == KindMaterializedView || d.Kind == KindPipeline)
 }
+
+// RenamesAnyRelation reports whether the statement is ALTER TABLE … RENAME TO. As in PostgreSQL, it also applies to a view, a
+// materialized view or an index.
+func (d *Definition) RenamesAnyRelation() bool { return d.Kind == KindTable && d.NewName != nil }
 
 // Local reports whether the statement only affects the later statements of its script.
 func (d *Definition) Local() bool {
@@ -88,6 +93,11 @@ func DefinitionOf(s syntax.Statement) *Definition {
 		if s.Materialized {
 			d.Kind, d.Explicit = KindMaterializedView, true
 		}
+		if rename, ok := s.Change.(*syntax.Rename); ok && rename.Column == nil {
+			d.NewName = &rename.To
+		}
+	case *syntax.RenameIndex:
+		d.Verb, d.Kind, d.Path, d.NewName, d.Conditional, d.Explicit = "ALTER", KindIndex, s.Name, &s.To, s.IfPresent, true
 	case *syntax.Drop:
 		d.Verb, d.Kind, d.Path, d.Conditional, d.Temporary, d.Cascade = "DROP", strings.ToLower(s.What), s.Name, s.IfPresent, s.Temporary, s.Cascade
 		d.Explicit = d.Kind != KindTable && d.Kind != KindView && d.Kind != KindFunction

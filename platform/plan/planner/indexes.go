@@ -2,11 +2,14 @@ package planner
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
 	"github.com/weirstream/weir/platform/engine/operator/support/native"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
@@ -49,10 +52,52 @@ func (l *logical) addIndex(n *node, x pipelinespec.Index) {
 			layout = append(layout, column.Collation)
 		}
 	}
-	index.Operator = "index." + index.Name + "_" + lineage.Fingerprint(layout...)[:idHashLength]
+	index.Operator = l.indexID(index.Name, "_"+lineage.Fingerprint(layout...)[:idHashLength], c.Indexes)
 	c.Indexes = append(c.Indexes, index)
 	n.Config, n.Outputs = c, append(n.Outputs, native.Stream{Name: index.Name, Schema: view.IndexWrites})
 	l.beside(index.Operator, view.IndexKind, view.IndexConfig{Name: index.Name, TTLMs: c.TTLMs}, nil, port{n, len(c.Indexes)}, x.Name.Pos, pipelinespec.Fail)
+}
+
+// indexID returns the operator ID of an index, which ends with the hash of its layout. The index continues one of the previous
+// revision with the same layout, if that has the same name or has been renamed. planned contains the earlier indexes of the view.
+func (l *logical) indexID(name, layout string, planned []view.Index) string {
+	previous := l.previousIndexes(layout)
+	for _, old := range previous {
+		if old.Name == name {
+			return old.Operator
+		}
+	}
+	has := func(list []view.Index, id string) bool {
+		return slices.ContainsFunc(list, func(x view.Index) bool { return x.Operator == id })
+	}
+	for _, old := range previous {
+		remains := slices.ContainsFunc(l.file.Indexes, func(x pipelinespec.Index) bool { return x.Name.Value == old.Name })
+		if !remains && !has(planned, old.Operator) {
+			return old.Operator
+		}
+	}
+	id := "index." + name + layout
+	for n := 2; has(previous, id) || has(planned, id); n++ { // a renamed index has kept it
+		id = "index." + name + "_" + strconv.Itoa(n) + layout
+	}
+	return id
+}
+
+// previousIndexes returns the indexes of the previous revision whose IDs end with a layout.
+func (l *logical) previousIndexes(layout string) (indexes []view.Index) {
+	w, ok := l.world.(Revised)
+	if !ok || w.Before() == nil {
+		return nil
+	}
+	for _, o := range w.Before().Operators() {
+		if o.Kind != view.IndexKind || !strings.HasSuffix(o.ID, layout) {
+			continue
+		}
+		if c, err := physical.Load[view.IndexConfig](o); err == nil { // otherwise, the index is built again
+			indexes = append(indexes, view.Index{Name: c.Name, Operator: o.ID})
+		}
+	}
+	return indexes
 }
 
 // indexedColumn validates a column of an index, and returns its position in the view's input.

@@ -233,7 +233,7 @@ func (r *reader) statement(s syntax.Statement) {
 		return
 	}
 	switch s := s.(type) {
-	case *syntax.Persistent, *syntax.Cascading, *syntax.CreatePipeline:
+	case *syntax.Persistent, *syntax.Cascading, *syntax.CreatePipeline, *syntax.RenameIndex:
 		err = refuse(s, definitionHint, "a persistent definition cannot be part of a query or a pipeline")
 	case *syntax.Set:
 		err = r.set(s)

@@ -41,10 +41,10 @@ func New(changes *changesets.Service) *Service {
 type handler func(*execution, context.Context, *frontend.Definition) error
 
 // kinds contains the handlers of each frontend.Definition.Kind that runs as a pipeline.
-var kinds = map[string]struct{ create, drop handler }{
-	frontend.KindMaterializedView: {(*execution).createView, (*execution).dropView},
-	frontend.KindIndex:            {(*execution).createIndex, (*execution).dropIndex},
-	frontend.KindPipeline:         {(*execution).createPipeline, (*execution).dropPipeline},
+var kinds = map[string]struct{ create, drop, rename handler }{
+	frontend.KindMaterializedView: {(*execution).createView, (*execution).dropView, (*execution).renameView},
+	frontend.KindIndex:            {(*execution).createIndex, (*execution).dropIndex, (*execution).renameIndex},
+	frontend.KindPipeline:         {(*execution).createPipeline, (*execution).dropPipeline, nil},
 }
 
 // execution is the run of one script.
@@ -93,8 +93,13 @@ func (s *Service) Define(ctx context.Context, r *weirv1.DefineTablesRequest) (*w
 
 // next runs the first statement or batch of a list, and returns the number of its statements.
 func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n int, err error) {
-	for n < len(list) && isBatched(list[n]) {
-		n++
+	for ; n < len(list); n++ {
+		if err := x.resolveRenamed(ctx, list[n], list[:n]); err != nil {
+			return 0, err
+		}
+		if !isBatched(list[n]) {
+			break
+		}
 	}
 	d := list[0]
 	switch {
@@ -117,7 +122,7 @@ func (x *execution) next(ctx context.Context, list []*frontend.Definition) (n in
 	case "DROP":
 		run = kinds[d.Kind].drop
 	case "ALTER":
-		run = (*execution).renameView
+		run = kinds[d.Kind].rename
 	}
 	return 1, x.changes.Retry(ctx, func() error { return run(x, ctx, d) })
 }

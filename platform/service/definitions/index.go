@@ -51,7 +51,8 @@ func (x *execution) createIndex(ctx context.Context, d *frontend.Definition) err
 		x.report("index %s already exists", name)
 		return nil
 	case owner == nil:
-		return x.changeIndex(ctx, d, p.Name, on.Text, index)
+		x.warnUnlessRunning(p)
+		return x.changeIndex(ctx, d, p.Name, on.Text, "created index "+name, func(s *stored) string { return s.withIndex(index) })
 	}
 	s, err := x.storedScript(ctx, owner.Pipeline)
 	if err != nil {
@@ -64,21 +65,48 @@ func (x *execution) createIndex(ctx context.Context, d *frontend.Definition) err
 	return nil
 }
 
-func (x *execution) dropIndex(ctx context.Context, d *frontend.Definition) error {
+// existingIndex returns the view of the index that d drops or renames. It is nil if the index is missing and d has IF EXISTS.
+func (x *execution) existingIndex(ctx context.Context, d *frontend.Definition) (*pipelines.View, error) {
 	switch owner, err := x.viewOfIndex(ctx, d.Name().Text); {
 	case err != nil:
-		return err
+		return nil, err
 	case owner != nil:
-		return x.changeIndex(ctx, d, owner.Pipeline.Name, owner.Name, nil)
+		return owner, nil
 	case !d.Conditional:
-		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "index %s does not exist", d.Name().Text), "SHOW INDEXES lists the existing ones")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "index %s does not exist", d.Name().Text), "SHOW INDEXES lists the existing ones")
 	}
 	x.report("index %s does not exist", d.Name().Text)
-	return nil
+	return nil, nil
 }
 
-// changeIndex updates the pipeline of a view in place. It drops the index that d names if added is nil.
-func (x *execution) changeIndex(ctx context.Context, d *frontend.Definition, pipeline, on string, added *syntax.CreateIndex) error {
+func (x *execution) dropIndex(ctx context.Context, d *frontend.Definition) error {
+	owner, err := x.existingIndex(ctx, d)
+	if owner == nil {
+		return err
+	}
+	name := d.Name().Text
+	return x.changeIndex(ctx, d, owner.Pipeline.Name, owner.Name, "dropped index "+name, func(s *stored) string { return s.withoutIndex(name) })
+}
+
+// renameIndex only edits the script. The planner continues the entries of the index.
+func (x *execution) renameIndex(ctx context.Context, d *frontend.Definition) error {
+	owner, err := x.existingIndex(ctx, d)
+	if owner == nil {
+		return err
+	}
+	from, to := d.Name().Text, d.NewName.Text
+	other, err := x.viewOfIndex(ctx, to)
+	if err := cmp.Or(checkName(d, to), err); err != nil {
+		return err
+	}
+	if other != nil {
+		return reject(d.NewName, "choose a different name, or first run DROP INDEX", "index %s already exists", to)
+	}
+	return x.changeIndex(ctx, d, owner.Pipeline.Name, owner.Name, "renamed index "+from+" to "+to, func(s *stored) string { return s.withIndexNamed(from, to) })
+}
+
+// changeIndex updates the pipeline of a view in place to the script that edit returns, and then reports done.
+func (x *execution) changeIndex(ctx context.Context, d *frontend.Definition, pipeline, on, done string, edit func(*stored) string) error {
 	r := &changesets.Request{Basis: x.deploy.Catalog(), Statement: &deploy.Statement{Edits: true}}
 	p, err := x.deploy.Find("change an index of", x.namespace, pipeline)
 	if err != nil {
@@ -91,15 +119,11 @@ func (x *execution) changeIndex(ctx context.Context, d *frontend.Definition, pip
 	if _, ok := x.deploy.Catalog().Successor(p); ok {
 		return problem.Hint(problem.Refuse(catalog.ErrConflict, "materialized view %s is being replaced", on), "retry the statement after the backfill")
 	}
-	text, done := s.withoutIndex(d.Name().Text), "dropped"
-	if added != nil {
-		text, done = s.withIndex(added), "created"
-		x.warnUnlessRunning(p)
-	}
+	text := edit(s)
 	if _, err := x.change(ctx, &script{pipeline: pipeline, text: text}, r); err != nil {
 		return x.locate(d, &script{text: text}, err)
 	}
-	x.report("%s index %s", done, d.Name().Text)
+	x.report("%s", done)
 	return nil
 }
 
@@ -115,6 +139,16 @@ func (s *stored) withoutIndex(name string) string {
 	for _, index := range s.indexes {
 		if at := index.At(); index.Name.Text == name {
 			return s.text[:at.From] + strings.TrimPrefix(s.text[at.To:], ";\n")
+		}
+	}
+	return s.text
+}
+
+func (s *stored) withIndexNamed(from, to string) string {
+	for _, index := range s.indexes {
+		if renamed, at := *index, index.At(); index.Name.Text == from {
+			renamed.Name.Text = to
+			return s.text[:at.From] + renamed.String() + s.text[at.To:]
 		}
 	}
 	return s.text

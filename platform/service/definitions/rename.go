@@ -14,9 +14,34 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
+// resolveRenamed changes the kind of ALTER TABLE … RENAME TO if its object is a materialized view or an index. batch contains the
+// preceding statements that have not run yet.
+func (x *execution) resolveRenamed(ctx context.Context, d *frontend.Definition, batch []*frontend.Definition) error {
+	if !d.RenamesAnyRelation() {
+		return nil
+	}
+	name := d.Name().Text
+	defines := func(earlier *frontend.Definition) bool {
+		return cmp.Or(earlier.NewName, new(earlier.Name())).Text == name
+	}
+	if _, isDefined := x.deploy.Catalog().Table(x.namespace, name); isDefined || slices.ContainsFunc(batch, defines) {
+		return nil
+	}
+	p, err := x.pipelineOfView(ctx, x.namespace, name)
+	if p != nil {
+		d.Kind = frontend.KindMaterializedView
+		return nil
+	}
+	owner, unlisted := x.viewOfIndex(ctx, name)
+	if owner != nil {
+		d.Kind = frontend.KindIndex
+	}
+	return cmp.Or(err, unlisted)
+}
+
 // renameView updates the pipeline of a materialized view and its readers in place. The pipeline keeps its name.
 func (x *execution) renameView(ctx context.Context, d *frontend.Definition) error {
-	from, to := d.Name().Text, d.Statement.(*syntax.Alter).Change.(*syntax.Rename).To
+	from, to := d.Name().Text, *d.NewName
 	r := &changesets.Request{Basis: x.deploy.Catalog(), Renames: map[string]string{from: to.Text}, Statement: &deploy.Statement{Edits: true}}
 	p, err := x.pipelineOfView(ctx, x.namespace, from)
 	other, unlisted := x.pipelineOfView(ctx, x.namespace, to.Text)

@@ -54,6 +54,9 @@ func (d *drafts) statement(ctx context.Context, s *frontend.Definition) error {
 	if err := CheckDatabase(s.Path, d.Namespace); err != nil {
 		return err
 	}
+	if s.RenamesAnyRelation() && d.current(s.Object()).View {
+		s.Kind = frontend.KindView
+	}
 	_, name := s.Object().Split()
 	what := s.Kind + " " + name
 	if s.Verb == "CREATE" {
@@ -187,13 +190,12 @@ func (d *drafts) alter(s *frontend.Definition, old string) error {
 	if secret, ok := errors.AsType[*syntax.Error](err); ok {
 		return refuse(change, secret.Hint, "%s", secret.Message)
 	}
-	rename, ok := change.Change.(*syntax.Rename)
-	if !ok || rename.Column != nil || rename.To.Text == name {
+	if s.NewName == nil || s.NewName.Text == name {
 		d.put(s, s.Object(), next.String())
 		d.say("changed %s %s", s.Kind, name)
 		return nil
 	}
-	to := rename.To.Text
+	to := s.NewName.Text
 	if other := d.current(tableNamed(to)); other.Statement != "" {
 		return refuse(change, "drop the existing object first", "%s %s already exists", kindOf(other), to)
 	}

@@ -21,6 +21,25 @@ type IndexColumn struct {
 	Descending bool
 }
 
+// RenameIndex is ALTER INDEX … RENAME TO.
+type RenameIndex struct {
+	sentence
+	Name      []Name
+	IfPresent bool
+	To        Name
+}
+
+// alterIndex parses what follows ALTER INDEX.
+func (p *parser) alterIndex(from Span) Statement {
+	s := &RenameIndex{IfPresent: p.eat("IF", "EXISTS"), Name: p.path("an index")}
+	if !p.eat("RENAME", "TO") {
+		panic(p.unexpected("RENAME TO"))
+	}
+	s.To = p.name("an index")
+	s.Span = from.to(p.last())
+	return s
+}
+
 // createIndex parses what follows CREATE INDEX.
 func (p *parser) createIndex(from Span) Statement {
 	s := &CreateIndex{IfMissing: p.eat("IF", "NOT", "EXISTS")}

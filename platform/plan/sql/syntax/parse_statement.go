@@ -45,6 +45,8 @@ func (p *parser) statement() Statement {
 		return p.alter(from, true)
 	case p.eat("ALTER", "MATERIALIZED", "VIEW"):
 		return p.alterMaterialized(from)
+	case p.eat("ALTER", "INDEX"):
+		return p.alterIndex(from)
 	case p.is("SHOW") && listed[p.ahead(1).upper], p.is("SHOW") && p.ahead(1).is("USER") && p.ahead(2).is("FUNCTIONS"):
 		p.at++
 		l := &Look{What: p.advance().upper}
