@@ -153,7 +153,7 @@ var relations = map[string]*relation{
 			if filtered && only != strconv.FormatUint(uint64(x.oid), 10) {
 				continue
 			}
-			for i, number := range a.columnNumbers(x) {
+			for i, number := range x.columnNumbers() {
 				c := x.table.columns[number-1]
 				add(x.oid, i+1, c, dialect.TypeOf(c.GetType()), false)
 			}
@@ -258,7 +258,7 @@ func (a *about) eachColumn(visit func(o *object, at int, c *weirv1.QueryColumn, 
 		if seen > maxCatalogRows || filtered && only != o.Name && only != strconv.FormatUint(uint64(o.oid), 10) {
 			continue
 		}
-		for i, c := range a.columnsOfObject(o) {
+		for i, c := range o.loadColumns() {
 			seen++
 			visit(o, i+1, c, dialect.TypeOf(c.GetType()))
 		}

@@ -23,10 +23,10 @@ type meaning struct {
 	fetch *fetching
 	copy  *copying // the COPY format; nil for ordinary rows
 
-	query  *query.Statement // nil unless the planner runs the statement
-	labels func([]string) []string
-	about  *about
-	last   *description // nil unless it is a prepared lookup
+	query     *query.Statement   // nil unless the planner runs the statement
+	statement *dialect.Statement // nil unless it is a query
+	about     *about
+	last      *description // nil unless it is a prepared lookup
 }
 
 // nothings maps the commands that change no data to their command tags.
@@ -139,7 +139,7 @@ func (c *session) resolved(about *about, parsed *syntax.Parsed) (*meaning, error
 	if err != nil {
 		return nil, err
 	}
-	m := &meaning{about: about, labels: s.Labels}
+	m := &meaning{about: about, statement: s}
 	if len(tables) == 0 {
 		if m.ready = c.lookUp(c.server.options.Queries.PrepareParsedLookup(parsed), nil); m.ready != nil {
 			return m, nil

@@ -28,7 +28,8 @@ type prepared struct {
 // checkResult rejects a result whose columns differ from the description that the client has received. Drivers recognize the error, and
 // prepare the statement again.
 func (p *prepared) checkResult(columns []column) error {
-	if p == nil || p.announced == nil || slices.EqualFunc(p.announced, columns, func(a, b column) bool { return a.name == b.name && a.OID == b.OID }) {
+	same := func(a, b column) bool { return a.name == b.name && a.OID == b.OID && a.modifier == b.modifier }
+	if p == nil || p.announced == nil || slices.EqualFunc(p.announced, columns, same) {
 		return nil
 	}
 	return &refusal{code: notSupported, text: "cached plan must not change result type", hint: "prepare the statement again", routine: "RevalidateCachedQuery"}
@@ -216,7 +217,7 @@ func (c *session) withParameters(p *prepared, m *pgproto3.Bind) (*meaning, error
 		values[i] = string(b)
 	}
 	if rows := c.lookUp(lookup, values); rows != nil {
-		return &meaning{ready: rows, labels: p.statement.Labels, last: &p.described}, nil
+		return &meaning{ready: rows, statement: p.statement, last: &p.described}, nil
 	}
 	arguments := make([]syntax.Argument, len(values))
 	for i, b := range m.Parameters {

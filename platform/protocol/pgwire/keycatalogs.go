@@ -27,8 +27,8 @@ var keyRelations = map[string]*relation{
 	}},
 	"pg_constraint": {columns(`oid BIGINT, conname STRING, connamespace BIGINT, contype STRING, condeferrable BOOLEAN, condeferred BOOLEAN, convalidated BOOLEAN, conrelid BIGINT, contypid BIGINT,
 		conindid BIGINT, conparentid BIGINT, confrelid BIGINT, confupdtype STRING, confdeltype STRING, confmatchtype STRING, conislocal BOOLEAN, coninhcount INT, connoinherit BOOLEAN,
-		conkey ARRAY<SMALLINT>, confkey ARRAY<SMALLINT>, conpfeqop STRING, conppeqop STRING, conffeqop STRING, confdelsetcols STRING, conexclop STRING, conbin STRING`), perKey(func(a *about, x *index) []any {
-		return []any{x.oid + indexOIDs, x.name, publicSchema, "p", false, false, true, x.table.oid, 0, x.oid, 0, 0, " ", " ", " ", true, 0, true, a.columnNumbers(x), nil, nil, nil, nil, nil, nil, nil}
+		conkey ARRAY<SMALLINT>, confkey ARRAY<SMALLINT>, conpfeqop STRING, conppeqop STRING, conffeqop STRING, confdelsetcols STRING, conexclop STRING, conbin STRING`), perKey(func(_ *about, x *index) []any {
+		return []any{x.oid + indexOIDs, x.name, publicSchema, "p", false, false, true, x.table.oid, 0, x.oid, 0, 0, " ", " ", " ", true, 0, true, x.columnNumbers(), nil, nil, nil, nil, nil, nil, nil}
 	})},
 	"information_schema.table_constraints": {
 		columns(constraintColumns + ", " + tableColumns + ", constraint_type STRING, is_deferrable STRING, initially_deferred STRING, enforced STRING, nulls_distinct STRING"),
@@ -115,7 +115,7 @@ const descendingOption = 3
 func (a *about) indexRows() (rows [][]any) {
 	vector := func(values []int) string { return strings.Trim(fmt.Sprint(values), "[]") }
 	for _, x := range a.indexes() {
-		numbers := a.columnNumbers(x)
+		numbers := x.columnNumbers()
 		n := len(numbers)
 		if n == 0 {
 			continue

@@ -15,7 +15,7 @@ type object struct {
 	oid     uint32
 	indexes []*index // that of the key comes first
 
-	columns []*weirv1.QueryColumn // see about.columnsOfObject
+	columns []*weirv1.QueryColumn // see loadColumns
 	loaded  bool
 }
 
@@ -100,21 +100,18 @@ func (a *about) oidOf(name string) uint32 {
 	return 0
 }
 
-// columnsOfObject is like columnsOf, but loads the columns only once.
-func (a *about) columnsOfObject(o *object) []*weirv1.QueryColumn {
-	if o.loaded {
-		return o.columns
-	}
-	if o.columns, o.loaded = o.Columns(), true; o.columns == nil {
-		o.columns = a.columnsOf(o.Name)
+// loadColumns is like Columns, but loads the columns only once.
+func (o *object) loadColumns() []*weirv1.QueryColumn {
+	if !o.loaded {
+		o.columns, o.loaded = o.Columns(), true
 	}
 	return o.columns
 }
 
 // columnNumbers returns the positions of an index's columns in its table, from 1. It returns nil if the columns of the table
 // are not known.
-func (a *about) columnNumbers(x *index) (numbers []int) {
-	columns := a.columnsOfObject(x.table)
+func (x *index) columnNumbers() (numbers []int) {
+	columns := x.table.loadColumns()
 	for _, name := range x.columns {
 		at := slices.IndexFunc(columns, func(c *weirv1.QueryColumn) bool { return c.GetName() == name })
 		if at < 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -98,12 +99,16 @@ func (m *meaning) described(from []*weirv1.QueryColumn, formats []int16) ([]colu
 	for i, c := range from {
 		names[i] = c.GetName()
 	}
-	if m.labels != nil {
-		names = m.labels(names)
+	if m.statement != nil {
+		names = m.statement.Labels(names)
 	}
+	fixed := m.statement != nil && !m.statement.ArgumentsAffectTypes()
 	out := make([]column, len(from))
 	for i, c := range from {
-		out[i] = column{name: names[i], kind: c.GetType(), Type: dialect.TypeOf(c.GetType())}
+		out[i] = column{name: names[i], kind: c.GetType(), Type: dialect.TypeOf(c.GetType()), modifier: -1}
+		if fixed {
+			out[i].modifier = int32(min(modifierOf(c.GetType(), out[i].Type), math.MaxInt32))
+		}
 		if m.about != nil && out[i].OID == pgtype.TextArrayOID && m.about.statement.AggregatesNames(i, len(from)) {
 			out[i].Type, _ = dialect.TypeByOID(pgtype.NameArrayOID)
 		}
@@ -144,7 +149,7 @@ func (a *answer) close() {
 func rowDescription(columns []column) *pgproto3.RowDescription {
 	m := &pgproto3.RowDescription{}
 	for _, c := range columns {
-		m.Fields = append(m.Fields, pgproto3.FieldDescription{Name: []byte(c.name), DataTypeOID: c.OID, DataTypeSize: c.Size, TypeModifier: -1, Format: c.format})
+		m.Fields = append(m.Fields, pgproto3.FieldDescription{Name: []byte(c.name), DataTypeOID: c.OID, DataTypeSize: c.Size, TypeModifier: c.modifier, Format: c.format})
 	}
 	return m
 }

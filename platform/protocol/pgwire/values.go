@@ -23,7 +23,8 @@ type column struct {
 	name string
 	kind string // Weir's type
 	dialect.Type
-	format int16
+	modifier int32 // as in pg_attribute
+	format   int16
 }
 
 // rowWriter encodes rows for clients. It reuses its buffers.

@@ -15,6 +15,7 @@ func (t *tables) Columns(name string) ([]query.Field, bool, error) {
 	if !ok {
 		return nil, false, t.views.unread // it may be a view
 	}
+	t.infersColumns = true
 	inferred, err := t.topics.InferColumns(t.ctx, topic)
 	if err != nil {
 		return nil, true, err

@@ -9,11 +9,11 @@ import (
 
 // Describe returns the columns of a query without running it.
 func (s *Service) Describe(ctx context.Context, r *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error) {
-	return s.describe(ctx, &request{RunQueryRequest: r})
+	return s.describe(&request{RunQueryRequest: r}, s.tables(ctx, r.GetNamespace()))
 }
 
-func (s *Service) describe(ctx context.Context, r *request) ([]*weirv1.QueryColumn, error) {
-	plan, script, err := s.plan(r, s.tablesFor(ctx, r))
+func (s *Service) describe(r *request, tables *tables) ([]*weirv1.QueryColumn, error) {
+	plan, script, err := s.plan(r, tables)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func (s *Service) Tables(ctx context.Context, namespace string) []string {
 func (s *Service) Columns(ctx context.Context, namespace, table string) ([]*weirv1.QueryColumn, error) {
 	tables := s.tables(ctx, namespace)
 	if tables.lasting(table) != "" {
-		return s.Describe(ctx, &weirv1.RunQueryRequest{Namespace: namespace, Sql: "SELECT * FROM `" + table + "`"})
+		return s.describe(selectAll(namespace, table), tables)
 	}
 	fields, _, found, err := tables.View(table)
 	if !found && err == nil {
@@ -48,4 +48,8 @@ func (s *Service) Columns(ctx context.Context, namespace, table string) ([]*weir
 		out = append(out, &weirv1.QueryColumn{Name: f.Name, Type: f.Type.Plain()})
 	}
 	return out, nil
+}
+
+func selectAll(namespace, table string) *request {
+	return &request{RunQueryRequest: &weirv1.RunQueryRequest{Namespace: namespace, Sql: "SELECT * FROM `" + table + "`"}}
 }

@@ -39,7 +39,8 @@ func (s *Service) RunStatement(ctx context.Context, st *Statement, send func(*we
 
 // DescribeStatement is Describe for a parsed statement.
 func (s *Service) DescribeStatement(ctx context.Context, st *Statement) ([]*weirv1.QueryColumn, error) {
-	return s.describe(ctx, st.request())
+	r := st.request()
+	return s.describe(r, s.tablesFor(ctx, r))
 }
 
 // KeepNonFinite returns a service that shares the limits of s, and returns NaN and the infinities as strings rather than NULL.

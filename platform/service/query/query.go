@@ -91,12 +91,13 @@ type Service struct {
 	running   *admission
 	number    *atomic.Uint64
 	keys      *declaredKeys
+	columns   *columnCache
 	nonFinite bool // see KeepNonFinite
 }
 
 // New returns the service.
 func New(o Options) *Service {
-	return &Service{options: o, running: newAdmission(), number: new(atomic.Uint64), keys: new(declaredKeys)}
+	return &Service{options: o, running: newAdmission(), number: new(atomic.Uint64), keys: new(declaredKeys), columns: new(columnCache)}
 }
 
 // Run runs a query over the current contents of its topics.
@@ -296,7 +297,9 @@ func (t *tables) infer(submitted, whole *frontend.Script) (*frontend.Script, err
 	if t.pipelines == nil {
 		return whole, nil
 	}
-	return t.pipelines.Infer(t.ctx, t.namespace, whole, pipelines.Inference{Persistent: !setsOptions(submitted.SQL), Draft: t.checked != nil})
+	inferred, err := t.pipelines.Infer(t.ctx, t.namespace, whole, pipelines.Inference{Persistent: !setsOptions(submitted.SQL), Draft: t.checked != nil})
+	t.infersColumns = t.infersColumns || err != nil || inferred.SQL.Text != whole.SQL.Text
+	return inferred, err
 }
 
 // tables are the topics and the views of a namespace, for the planner and for SQL.
@@ -314,6 +317,8 @@ type tables struct {
 	keys        map[string][]string    // see Key
 	definitions *catalog.State         // nil until a name is resolved
 	resolved    []catalog.Object       // the names that were looked up in it
+
+	infersColumns bool // the plan depends on the records of a topic, or on an external system
 }
 
 // Module implements planner.World.

@@ -20,8 +20,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Relation is a topic, a persistent table or view, or a materialized view, as far as it is known without planning.
-// Callers must not change its slices.
+// Relation is a topic, a persistent table or view, or a materialized view. Callers must not change its slices.
 type Relation struct {
 	Name string
 	Kind string // such as sqlfile.KindTable
@@ -32,11 +31,20 @@ type Relation struct {
 
 	columns   []view.Column // of a materialized view
 	statement string        // of a table
+	load      func(name string) []*weirv1.QueryColumn
 }
 
-// Columns is like Service.Columns, but much faster. It returns nil unless the relation is a materialized view, or a table
-// that declares the types of all columns.
-func (r *Relation) Columns() (out []*weirv1.QueryColumn) {
+// Columns is like Service.Columns, but much faster. It returns nil if the columns are unknown. Callers must not change them.
+// The relations of one list are not safe for concurrent use.
+func (r *Relation) Columns() []*weirv1.QueryColumn {
+	if declared := r.declaredColumns(); declared != nil || r.load == nil {
+		return declared
+	}
+	return r.load(r.Name)
+}
+
+// declaredColumns returns nil unless the relation is a materialized view, or a table that declares the types of all columns.
+func (r *Relation) declaredColumns() (out []*weirv1.QueryColumn) {
 	for _, c := range r.columns {
 		out = append(out, &weirv1.QueryColumn{Name: c.Name, Type: c.Type.Plain()})
 	}
@@ -63,17 +71,23 @@ func (r *Relation) Columns() (out []*weirv1.QueryColumn) {
 // a query reads.
 func (s *Service) Relations(ctx context.Context, namespace string) []Relation {
 	t, byName := s.tables(ctx, namespace), map[string]Relation{}
+	t.definitions = t.pipelines.Catalog()
+	planned := s.plannedColumns(t)
+	inferred := func(topic string) []*weirv1.QueryColumn {
+		columns, _ := s.Columns(ctx, namespace, topic) // they are unknown then
+		return columns
+	}
 	for _, name := range t.TopicNames() {
-		byName[name] = Relation{Name: name, Kind: sqlfile.KindTopic}
+		byName[name] = Relation{Name: name, Kind: sqlfile.KindTopic, load: inferred}
 	}
 	for _, v := range t.list() {
 		byName[v.Name] = Relation{Name: v.Name, Kind: sqlfile.KindMaterializedView, Key: viewKey(&v), Indexes: v.Indexes, columns: v.Columns}
 	}
 	for _, d := range t.pipelines.Tables(t.namespace) {
 		if d.View {
-			byName[d.Name] = Relation{Name: d.Name, Kind: sqlfile.KindView}
+			byName[d.Name] = Relation{Name: d.Name, Kind: sqlfile.KindView, load: planned}
 		} else {
-			byName[d.Name] = Relation{Name: d.Name, Kind: sqlfile.KindTable, Key: s.keys.of(d.Statement), statement: d.Statement}
+			byName[d.Name] = Relation{Name: d.Name, Kind: sqlfile.KindTable, Key: s.keys.of(d.Statement), statement: d.Statement, load: planned}
 		}
 	}
 	return slices.SortedFunc(maps.Values(byName), func(a, b Relation) int { return strings.Compare(a.Name, b.Name) })

@@ -260,3 +260,13 @@ func typeName(t syntax.Type) string {
 	}
 	return t.Name + strings.NewReplacer("[", "(", "]", ")", " ", ", ").Replace(fmt.Sprint(t.Precision))
 }
+
+// ArgumentsAffectTypes reports whether the length, precision or scale of a result column can depend on the values of the
+// parameters. It cannot if none of them precedes the WHERE clause of a plain query.
+func (s *Statement) ArgumentsAffectTypes() bool {
+	if s.Parameters == 0 {
+		return false
+	}
+	q := s.query()
+	return q == nil || plainSelect(q) == nil || plainSelect(q).Where == nil || s.FirstParameter() < plainSelect(q).Where.At().From
+}

@@ -84,6 +84,14 @@ func (s *Source) part(begin, end int) *Source {
 	return out
 }
 
+// FirstParameter returns the offset of the first parameter, or the length of the text if there is none.
+func (s *Source) FirstParameter() int {
+	if at := slices.IndexFunc(s.tokens, func(t token) bool { return t.kind == parameter }); at >= 0 {
+		return s.tokens[at].From
+	}
+	return len(s.Text)
+}
+
 // Argument is the value of a parameter. Without a type it is read like a string literal.
 type Argument struct {
 	Text string

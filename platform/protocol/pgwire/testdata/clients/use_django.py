@@ -35,7 +35,8 @@ generated = io.StringIO()
 call_command("inspectdb", include_views=True, stdout=generated)
 source = generated.getvalue()
 assert "Unable to inspect" not in source, source
-for line in ["class Flink(", "class V(", "pk = models.CompositePrimaryKey('Region', 'id')", "name = models.TextField(primary_key=True)"]:
+for line in ["class Flink(", "class V(", "pk = models.CompositePrimaryKey('Region', 'id')", "name = models.TextField(primary_key=True)",
+             "d = models.DecimalField(max_digits=10, decimal_places=2"]:
     assert line in source, source
 index = connection.introspection.get_constraints(connection.cursor(), "totals")["by_n"]
 assert (index["columns"], index["orders"], index["unique"]) == (["n", "name"], ["DESC", "ASC"], False), index
