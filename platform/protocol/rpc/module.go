@@ -181,18 +181,26 @@ func (h *moduleHandler) delete(ctx context.Context, r *weirv1.DeleteModuleReques
 	if err := h.checkWorkflows(ctx, m, c.Digest); err != nil {
 		return nil, err
 	}
-	if h.changeSets != nil {
-		if err := h.changeSets.CheckModuleUnused(m, c.Digest); err != nil {
-			return nil, err
-		}
-	}
-	if _, err := h.node.Propose(ctx, c); err != nil {
-		if errors.Is(err, catalog.ErrInUse) {
+	if err := h.deleteUnused(ctx, c); err != nil {
+		if _, hasHint := problem.HintOf(err); errors.Is(err, catalog.ErrInUse) && !hasHint {
 			err = problem.Hint(err, "%s", h.usersHint(m, c.Digest))
 		}
 		return nil, err
 	}
 	return &weirv1.DeleteModuleResponse{}, nil
+}
+
+func (h *moduleHandler) deleteUnused(ctx context.Context, c *catalog.DeleteModule) error {
+	if h.changeSets == nil {
+		_, err := h.node.Propose(ctx, c)
+		return err
+	}
+	return h.changeSets.Deploy.DeleteUnused(ctx, c.Namespace, catalog.ObjectOf(catalog.ObjectModule, c.Name), c, func() error {
+		if m, ok := h.node.View().Module(c.Namespace, c.Name); ok { // another request can have deleted versions
+			return h.changeSets.CheckModuleUnused(m, c.Digest)
+		}
+		return nil
+	})
 }
 
 // checkWorkflows rejects the deletion of a version that a suspended handler requires, because backups would then omit it.

@@ -96,13 +96,14 @@ func (h *secretHandler) list(_ context.Context, r *weirv1.ListSecretsRequest) (*
 }
 
 func (h *secretHandler) remove(ctx context.Context, r *weirv1.DeleteSecretRequest) (*weirv1.DeleteSecretResponse, error) {
-	if h.changeSets != nil && !r.GetCascade() {
-		if err := h.changeSets.CheckSecretUnused(ctx, topics.Namespace(r.GetNamespace()), r.GetName()); err != nil {
-			return nil, err
-		}
+	c := &catalog.DeleteSecret{At: time.Now().UnixMicro(), Namespace: topics.Namespace(r.GetNamespace()), Name: r.GetName()}
+	if h.changeSets == nil || r.GetCascade() {
+		_, err := h.node.Propose(ctx, c)
+		return &weirv1.DeleteSecretResponse{}, err
 	}
-	_, err := h.node.Propose(ctx, &catalog.DeleteSecret{At: time.Now().UnixMicro(), Namespace: topics.Namespace(r.GetNamespace()), Name: r.GetName()})
-	return &weirv1.DeleteSecretResponse{}, err
+	return &weirv1.DeleteSecretResponse{}, h.changeSets.Deploy.DeleteUnused(ctx, c.Namespace, catalog.ObjectOf(catalog.ObjectSecret, c.Name), c, func() error {
+		return h.changeSets.CheckSecretUnused(ctx, c.Namespace, c.Name)
+	})
 }
 
 func secretMessage(s *catalog.Secret) *weirv1.Secret {
