@@ -68,10 +68,21 @@ func (r *reader) Recorded(view *syntax.CreateView, table string) ([]string, bool
 	return columns, err == nil
 }
 
+// Vanished implements query.Records.
+func (r *reader) Vanished(view *syntax.CreateView, table string) bool {
+	_, recorded := view.Option(syntax.ReadsPrefix + table)
+	return recorded && r.isUndeclaredTopic(table)
+}
+
+func (r *reader) isUndeclaredTopic(name string) bool {
+	t := r.tables[name]
+	return r.views[name] == nil && t != nil && t.definition == nil && t.kept == ""
+}
+
 // Read implements query.Records.
 func (r *reader) Read(view *syntax.CreateView, table string, columns []string) {
 	out := r.options.observer.Columns
-	if t := r.tables[table]; out == nil || r.views[table] == nil && t != nil && t.definition == nil && t.kept == "" {
+	if out == nil || r.isUndeclaredTopic(table) {
 		return // the columns of an undeclared topic come from a sample
 	}
 	if view == nil || !slices.ContainsFunc(view.Options, syntax.Option.IsRecord) {

@@ -11,6 +11,8 @@ import (
 type Records interface {
 	// Recorded returns the columns that a table had when a definition was created, if the definition has recorded them.
 	Recorded(view *syntax.CreateView, table string) (columns []string, ok bool)
+	// Vanished reports whether the table that a view has recorded is gone, so that its name now refers to an undeclared topic.
+	Vanished(view *syntax.CreateView, table string) bool
 	// Read receives the columns that a definition sees in a table.
 	Read(view *syntax.CreateView, table string, columns []string)
 }
@@ -37,6 +39,9 @@ func (b *Binder) asRecorded(t *syntax.TableName, r *Relation, outer *scope) (*Re
 
 // recordedColumns returns the columns of a table that the current definition may see, and whether they differ from all.
 func (b *Binder) recordedColumns(table syntax.Name, all []Column) (seen []Column, changed bool) {
+	if b.View != nil && b.Records.Vanished(b.View, table.Text) {
+		fail(table, "create it again, or replace the view with CREATE OR REPLACE", "table or view %s no longer exists", table.Text)
+	}
 	recorded, ok := b.Records.Recorded(b.View, table.Text)
 	names := namesOf(all)
 	if !ok || slices.Equal(recorded, names) {
