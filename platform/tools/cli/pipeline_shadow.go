@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -168,25 +167,33 @@ func (a *app) printShadow(run *weirv1.ShadowRun, o outputFormat) (err error) {
 	return said(ExitFailure)
 }
 
-// printDifferences prints the differing keys of a report, with a label for each version.
-func printDifferences(w io.Writer, p paint, run *weirv1.ShadowRun, before, after string) {
+// differenceLines returns the first differing keys of a report, with a label for each version. hint follows the number of the others.
+func differenceLines(p paint, run *weirv1.ShadowRun, before, after, hint string) (lines []string) {
 	for _, o := range run.GetOutputs() {
-		fmt.Fprintf(w, "%s, by %s: differences in %s of %s\n", p.bold(o.GetName()), strings.Join(o.GetKey(), ", "), count(o.GetDifferingKeys()), many(o.GetKeys(), "key"))
+		by := ""
+		if len(o.GetKey()) > 0 {
+			by = ", by " + strings.Join(o.GetKey(), ", ")
+		}
+		lines = append(lines, fmt.Sprintf("%s%s: differences in %s of %s", p.bold(o.GetName()), by, count(o.GetDifferingKeys()), many(o.GetKeys(), "key")))
 		shown := o.GetDifferences()[:min(len(o.GetDifferences()), shownShadowKeys)]
 		for _, d := range shown {
-			fmt.Fprintf(w, "  key %s\n", d.GetKey())
-			fmt.Fprintln(w, p.red(fmt.Sprintf("    %-12s%s", before, shadowRows(d.GetProductionRows()))))
-			fmt.Fprintln(w, p.green(fmt.Sprintf("    %-12s%s", after, shadowRows(d.GetShadowRows()))))
+			if by != "" {
+				lines = append(lines, "  key "+d.GetKey())
+			}
+			lines = append(lines, p.red(fmt.Sprintf("    %-12s%s", before, shadowRows(d.GetProductionRows()))), p.green(fmt.Sprintf("    %-12s%s", after, shadowRows(d.GetShadowRows()))))
 		}
 		if more := o.GetDifferingKeys() - uint64(len(shown)); more > 0 {
-			fmt.Fprintf(w, "  and %s more; -o json shows up to 1,000\n", count(more))
+			lines = append(lines, fmt.Sprintf("  and %s more%s", count(more), hint))
 		}
 	}
+	return lines
 }
 
 func (a *app) printShadowText(run *weirv1.ShadowRun) error {
 	p, w := a.out(), a.env.Stdout
-	printDifferences(w, p, run, "production", "shadow")
+	for _, line := range differenceLines(p, run, "production", "shadow", "; -o json shows up to 1,000") {
+		fmt.Fprintln(w, line)
+	}
 	if calls := run.GetUnansweredCalls(); len(calls) > 0 {
 		t := newTable("CALLS WITHOUT AN ANSWER", "NEW", "NOT RECORDED")
 		for _, c := range calls {

@@ -107,24 +107,8 @@ func (j *previewJSON) end(plan *weirv1.PlanChangeSetResponse) error {
 }
 
 // previewLines returns the text of a pipeline's report.
-func previewLines(p paint, run *weirv1.ShadowRun) (lines []string) {
-	for _, o := range run.GetOutputs() {
-		by := ""
-		if len(o.GetKey()) > 0 {
-			by = ", by " + strings.Join(o.GetKey(), ", ")
-		}
-		lines = append(lines, fmt.Sprintf("%s%s: differences in %s of %s", p.bold(o.GetName()), by, count(o.GetDifferingKeys()), many(o.GetKeys(), "key")))
-		shown := o.GetDifferences()[:min(len(o.GetDifferences()), shownShadowKeys)]
-		for _, d := range shown {
-			if by != "" {
-				lines = append(lines, "  key "+d.GetKey())
-			}
-			lines = append(lines, p.red("    deployed    "+shadowRows(d.GetProductionRows())), p.green("    new         "+shadowRows(d.GetShadowRows())))
-		}
-		if more := o.GetDifferingKeys() - uint64(len(shown)); more > 0 {
-			lines = append(lines, fmt.Sprintf("  and %s more", count(more)))
-		}
-	}
+func previewLines(p paint, run *weirv1.ShadowRun) []string {
+	lines := differenceLines(p, run, "deployed", "new", "")
 	for _, note := range run.GetNotes() {
 		lines = append(lines, "note: "+note)
 	}
