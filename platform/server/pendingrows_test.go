@@ -3,6 +3,8 @@ package server
 import (
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -147,4 +149,33 @@ func TestDroppingAPipelineWithPendingRowsRequiresCascade(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectFailure(t, e.url, "no such pipeline", "pipeline", "status", "p")
+}
+
+func TestAProjectKeepsTheRowsThatBecomePendingAtItsDrop(t *testing.T) {
+	t.Parallel()
+	db, dir := postgresForCDC(t), t.TempDir()
+	e := startEditing(t, "events")
+	child := db.Table(t, "id INT PRIMARY KEY REFERENCES "+db.Table(t, "id INT PRIMARY KEY"))
+	os.WriteFile(filepath.Join(dir, "p.sql"), []byte("SET 'execution.checkpointing.interval' = '1 h';"+
+		"CREATE TEMPORARY TABLE source (id INT) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');"+
+		"CREATE TEMPORARY TABLE child (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH ("+e.databaseOptions("postgres", db.URL(), postgrestest.Admin, postgrestest.Password, child)+");"+
+		"INSERT INTO child SELECT id FROM source"), 0o600)
+	apply := func(files string) string {
+		os.WriteFile(filepath.Join(dir, "weir-project.yaml"), []byte("project: shop\nfiles: ["+files+"]"), 0o600)
+		stdout, stderr, _ := weir(t, e.url, "apply", dir)
+		return stdout + stderr
+	}
+	t.Log(apply("p.sql"))
+	e.publish("events", 0, `{"id":1}`)
+	eventually(t, "the sink has the row", func() bool {
+		got, err := e.pipelines.GetPipeline(e.ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Name: "p"}))
+		return err == nil && slices.ContainsFunc(got.Msg.GetStatus().GetOperators(), func(o *weirv1.OperatorStatus) bool { return o.GetRecordsIn() > 0 })
+	})
+	if out := apply(""); !strings.Contains(out, "would discard 1 pending row") { // the final checkpoint makes it pending
+		t.Fatal(out)
+	}
+	expectFailure(t, e.url, "1 pending row of sink", "pipeline", "delete", "p")
+	if _, stderr, exit := weir(t, e.url, "pipeline", "delete", "p", "--accept-data-loss"); exit != 0 {
+		t.Fatal(stderr)
+	}
 }

@@ -63,12 +63,16 @@ type Switch struct {
 	Tables      []TableChange   `json:"tables,omitempty"`
 	Pipelines   []ApplyPipeline `json:"pipelines,omitempty"`
 	Claims      []Object        `json:"claims,omitempty"` // for the project
+	// Pins names the pipelines whose current revision must not be rolled back automatically, because other objects rely on it.
+	Pins []string `json:"pins,omitempty"`
 }
 
 // Retirement hides and stops a pipeline, which the leader then deletes.
 type Retirement struct {
 	UID     string   `json:"uid"`
 	Inserts []string `json:"inserts,omitempty"` // as in DeletePipeline
+	// KeepsRows sets Pipeline.KeepsRows.
+	KeepsRows bool `json:"keeps_rows,omitempty"`
 }
 
 // TopicChange deletes a topic or sets its retention.

@@ -123,6 +123,15 @@ func (tx *txn) switchTo(set *ChangeSet, at int64) error {
 			return err
 		}
 	}
+	for _, name := range set.Switch.Pins {
+		if p, ok := tx.PipelineNamed(set.Namespace, name); ok && p.OnTrial() && p.Current.Canary == 0 {
+			next := p.clone()
+			next.Current.Before = 0
+			if err := tx.putState(next); err != nil {
+				return err
+			}
+		}
+	}
 	if err := tx.claim(set.Namespace, set.Project, set.Switch.Claims); err != nil {
 		return err
 	}
@@ -145,6 +154,8 @@ func (tx *txn) retire(r Retirement) error {
 		return refuse(ErrConflict, "%s: a backfill is replacing it", what)
 	}
 	tx.rememberInserts(p.Namespace, r.Inserts)
+	p = p.clone()
+	p.KeepsRows = r.KeepsRows
 	return tx.discard(what, p)
 }
 

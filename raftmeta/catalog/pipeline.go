@@ -64,6 +64,10 @@ type Pipeline struct {
 	Succeeded bool `json:"succeeded,omitempty"`
 	// Dropped is set together with Succeeded if no pipeline has replaced it.
 	Dropped bool `json:"dropped,omitempty" format:"48"`
+	// KeepsRows is set if a dropped pipeline must not be deleted while its sinks have pending rows, because nobody has accepted their loss.
+	KeepsRows bool `json:"keeps_rows,omitempty" format:"48"`
+	// Origin is the UID of the first pipeline that backfills have replaced with this one. It is empty if there was no backfill.
+	Origin string `json:"origin,omitempty" format:"48"`
 	// Divergences counts the events after which the destinations of sinks may not match the state, such as a restore of
 	// an earlier checkpoint. It is stored here, and not in checkpoints, so that such a restore cannot reset it.
 	Divergences uint64 `json:"div,omitempty"`

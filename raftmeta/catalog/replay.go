@@ -30,6 +30,9 @@ func (s Settings) restartsWhenOutdated() bool { return s.Level >= 48 }
 // staysAtRest reports whether a job without tasks cannot start after its pipeline was stopped.
 func (s Settings) staysAtRest() bool { return s.Level >= 48 }
 
+// recordsOrigins reports whether a backfill sets Pipeline.Origin.
+func (s Settings) recordsOrigins() bool { return s.Level >= 48 }
+
 // leavesCheckpointLog reports whether a job without tasks switches to the bucket's copy of its last checkpoint.
 func (s Settings) leavesCheckpointLog() bool { return s.Level >= 32 }
 

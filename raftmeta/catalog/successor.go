@@ -1,6 +1,9 @@
 package catalog
 
-import "iter"
+import (
+	"cmp"
+	"iter"
+)
 
 // Succession identifies the pipeline that a successor is being built to replace.
 type Succession struct {
@@ -129,6 +132,9 @@ func (c *TakeOver) apply(tx *txn) error {
 	next.Current.Number, next.Current.Applied = max(p.Current.Number, old.Current.Number)+1, c.At
 	next.Current.Alike, next.Current.Before = 0, 0
 	gone.Desired = DesiredStopped
+	if tx.Settings.recordsOrigins() {
+		next.Origin = cmp.Or(old.Origin, old.UID)
+	}
 	if !built.Graph.IsZero() {
 		next.Current.Graph, next.Current.SleepMs, next.Desired = built.Graph, built.SleepMs, DesiredRunning
 		if tx.Settings.restartsAtCutover() {

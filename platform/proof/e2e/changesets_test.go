@@ -20,6 +20,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/base/testseed"
+	"github.com/weirstream/weir/platform/store/objects"
 )
 
 // projectTrial edits a generated project on a server that is killed at the steps of its change sets.
@@ -392,7 +393,23 @@ func TestAFailedRevisionRollsBackItsProject(t *testing.T) {
 	await("}", "topic", "read", "named", "--from", "start", "--until-end")
 
 	deploy(" ", ", extra: {}", "MAX") // without names, the function divides by zero
+	var first string                  // the files of the first change set, which are unavailable for a while
+	filepath.WalkDir(w.setup.Dir, func(path string, _ os.DirEntry, _ error) error {
+		if b, _ := os.ReadFile(path); strings.Contains(path, objects.Files) && strings.Contains(string(b), "a.yaml") && strings.Contains(string(b), "SUM(") {
+			first = path
+		}
+		return nil
+	})
+	if err := os.Rename(first, filepath.Join(dir, "away")); err != nil {
+		t.Fatal(err)
+	}
 	weir(`{"key":2,"value":4,"pad":""}`, "topic", "publish", "events")
+	for ctx, log := within(t, patience), []byte(nil); !strings.Contains(string(log), "failed to roll back a project"); {
+		if log, _ = os.ReadFile(filepath.Join(w.setup.Dir, "server.log")); pause(ctx, pollEvery) != nil {
+			t.Fatal("the rollback has not failed")
+		}
+	}
+	os.Rename(filepath.Join(dir, "away"), first)
 	await("n\n7", total...)
 	await("has already rolled back project shop automatically", "rollback", dir, "--dry-run")
 	await("extra", "topic", "list")

@@ -6,11 +6,15 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/pipelines/components"
 )
 
 // pipelineHandler answers PipelineService.
-type pipelineHandler struct{ pipelines *components.Components }
+type pipelineHandler struct {
+	pipelines  *components.Components
+	changeSets *changesets.Service
+}
 
 func (h *pipelineHandler) ValidatePipeline(ctx context.Context, r *connect.Request[weirv1.ValidatePipelineRequest]) (*connect.Response[weirv1.ValidatePipelineResponse], error) {
 	return unary(ctx, r, h.pipelines.Deploy.Validate)
@@ -65,7 +69,7 @@ func (h *pipelineHandler) RollbackPipeline(ctx context.Context, r *connect.Reque
 }
 
 func (h *pipelineHandler) DeletePipeline(ctx context.Context, r *connect.Request[weirv1.DeletePipelineRequest]) (*connect.Response[weirv1.DeletePipelineResponse], error) {
-	return unary(ctx, r, h.pipelines.Delete)
+	return unary(ctx, r, h.changeSets.DeletePipeline)
 }
 
 func (h *pipelineHandler) Logs(ctx context.Context, r *connect.Request[weirv1.LogsRequest], s *connect.ServerStream[weirv1.LogsResponse]) error {

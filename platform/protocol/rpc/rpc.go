@@ -57,7 +57,7 @@ type Deps struct {
 	Queries    *query.Service       // nil: nothing answers SQL
 	Tables     *definitions.Service // with Queries
 	Views      *views.Service       // with Queries
-	ChangeSets *changesets.Service  // with Queries
+	ChangeSets *changesets.Service  // commits the changes of Pipelines
 	Trials     *conntest.Service    // nil: connectors cannot be tried
 	Shadows    *shadow.Service      // nil: shadow runs are not available
 	Verifier   *verify.Service      // nil: verification is not available
@@ -109,7 +109,7 @@ func New(d Deps) http.Handler {
 		mux.Handle(r.pattern, r.handler)
 	}
 	mux.Handle(weirv1connect.NewModuleServiceHandler(&moduleHandler{node: d.Node, store: d.Modules, functions: d.Functions, changeSets: d.ChangeSets}, large...))
-	mux.Handle(weirv1connect.NewPipelineServiceHandler(&pipelineHandler{d.Pipelines}, small...))
+	mux.Handle(weirv1connect.NewPipelineServiceHandler(&pipelineHandler{d.Pipelines, d.ChangeSets}, small...))
 	mux.Handle(weirv1connect.NewObserveServiceHandler(&observeHandler{d.Pipelines}, small...))
 	mux.Handle(weirv1connect.NewSavepointServiceHandler(&savepointHandler{d.Savepoints}, small...))
 	mux.Handle(weirv1connect.NewStateServiceHandler(&stateHandler{d.State}, small...))

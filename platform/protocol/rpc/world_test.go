@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/protocol/rpc"
+	"github.com/weirstream/weir/platform/service/changesets"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/components"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -96,8 +97,10 @@ func newWorldWith(t *testing.T, change func(*rpc.Deps)) *world {
 	ring, err := secrets.OpenRing("", filepath.Join(t.TempDir(), "secrets.key"))
 	must(t, err)
 	deps := rpc.Deps{
-		Secrets: ring,
-		Node:    w.node, Topics: w.topics, Pipelines: w.pipelines, Modules: store, Version: "v0.0.0-test", Closing: w.closing,
+		Secrets: ring, ChangeSets: changesets.New(changesets.Options{
+			Deploy: w.pipelines.Deploy, Backfills: w.pipelines.Backfill, Savepoint: func(context.Context, string) error { return nil },
+		}),
+		Node: w.node, Topics: w.topics, Pipelines: w.pipelines, Modules: store, Version: "v0.0.0-test", Closing: w.closing,
 		Metrics: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("weir_up 1\n")) }),
 		Checks: []rpc.Check{
 			rpc.CheckDisk(t.TempDir()), rpc.CheckNATS(w.conn, func() string { return "" }, func() (int64, int64) { return 0, 0 }), rpc.CheckTopics(w.node, w.conn, true), rpc.CheckRaft(w.node),

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -45,8 +45,14 @@ type applying struct {
 	saved   map[string]bool // the UIDs of the pipelines that have a savepoint
 	created []*weirv1.ObjectChange
 
-	plan *plan
-	id   uint64 // of the change set; 0 if it has no entry
+	plan      *plan
+	id        uint64 // of the change set; 0 if it has no entry
+	unchanged bool   // the catalog already contained its changes
+	warnings  []*weirv1.Problem
+}
+
+func (s *Service) newApplying(r *Request, admit func(*plan) error) *applying {
+	return &applying{Service: s, request: r, admit: admit, saved: map[string]bool{}}
 }
 
 // apply plans and starts a change set. admit can reject a plan. The result has a plan if the error is nil or errRefused.
@@ -65,10 +71,14 @@ func (s *Service) apply(ctx context.Context, r *Request, admit func(*plan) error
 	for retry := removalWait.Start(); s.namesInUse(r) && retry.Wait(ctx); {
 		continue
 	}
-	a := &applying{Service: s, request: r, admit: admit, saved: map[string]bool{}}
+	a := s.newApplying(r, admit)
+	return a, a.run(ctx)
+}
+
+func (a *applying) run(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
 		if err := a.attempt(ctx, attempt > optimisticAttempts); !errors.Is(err, catalog.ErrStale) || attempt == maxAttempts {
-			return a, err
+			return err
 		}
 	}
 }
@@ -84,7 +94,7 @@ func (s *Service) pushInlineFunctions(ctx context.Context, r *Request) error {
 
 func (s *Service) namesInUse(r *Request) bool {
 	for p := range s.Deploy.Catalog().HiddenPipelines() {
-		if p.Dropped && p.Namespace == r.Namespace && slices.ContainsFunc(r.Pipelines, func(own project.Pipeline) bool {
+		if p.Dropped && s.Backfills.Retention(p.UID) == nil && p.Namespace == r.Namespace && slices.ContainsFunc(r.Pipelines, func(own project.Pipeline) bool {
 			return own.Name == strings.TrimSuffix(p.Name, backfill.Suffix) || own.Name == p.Name
 		}) {
 			return true
@@ -118,12 +128,14 @@ func (a *applying) attempt(ctx context.Context, exclusive bool) (err error) {
 	if err := a.takeSavepoints(ctx); err != nil {
 		return err
 	}
-	if !exclusive {
-		a.Deploy.Typing().Lock()
-		defer a.Deploy.Typing().Unlock()
-	}
-	if err := p.checkCurrent(ctx, slices.Concat(changes, reads), changes); err != nil {
-		return err
+	if !p.isolated || len(reads) > 0 {
+		if !exclusive {
+			a.Deploy.Typing().Lock()
+			defer a.Deploy.Typing().Unlock()
+		}
+		if err := p.checkCurrent(ctx, slices.Concat(changes, reads), changes); err != nil {
+			return err
+		}
 	}
 	return a.begin(ctx, &catalog.ChangeSet{Namespace: p.Namespace, Project: p.project.GetName(), By: auth.From(ctx).ID, Changes: changes, Reads: reads, Topics: p.topics})
 }
@@ -150,25 +162,15 @@ func (a *applying) createTopics(ctx context.Context) error {
 	return nil
 }
 
-// takeSavepoints preserves the state of the pipelines that lose something.
-func (a *applying) takeSavepoints(ctx context.Context) error {
-	for n := range a.plan.changes() {
-		if old := n.existing; len(n.GetLosses()) > 0 && old != nil && old.Job.Last != nil && !a.saved[old.UID] {
-			if err := a.Savepoint(ctx, old.UID); err != nil {
-				return problem.Hint(fmt.Errorf("cannot create a savepoint of pipeline %s before its loss: %w", old.Name, err),
-					"to continue without one, change that pipeline with weir pipeline apply or weir pipeline delete first")
-			}
-			a.saved[old.UID] = true
-		}
-	}
-	return nil
-}
-
-// begin stores the objects of the plan, and creates its catalog entry. The caller holds Typing.
+// begin stores the objects of the plan, and creates its catalog entry. The caller holds Typing, unless the plan is
+// isolated and uses no definitions.
 func (a *applying) begin(ctx context.Context, set *catalog.ChangeSet) error {
 	p := a.plan
 	a.Deploy.Naming().Lock()
 	defer a.Deploy.Naming().Unlock()
+	if a.Deploy.ResourcesDeletedSince(p.before, p.Namespace) {
+		return problem.Refuse(catalog.ErrStale, "a secret or a module of namespace %s was deleted concurrently; retry", p.Namespace)
+	}
 	begin := &catalog.BeginChangeSet{ChangeSet: *set}
 	commands, err := a.preparePipelines(ctx, begin)
 	if err != nil {
@@ -182,24 +184,47 @@ func (a *applying) begin(ctx context.Context, set *catalog.ChangeSet) error {
 			changes.Tables = append(changes.Tables, n.tableChange(p.before, p.Namespace))
 		}
 	}
+	if changes.Pins, err = p.pins(ctx); err != nil {
+		return err
+	}
 	if changes.Claims = p.claims(); p.project != nil || len(begin.Members) > 0 {
 		if begin.ChangeSet.Contents, err = a.storeContents(ctx); err != nil {
 			return err
 		}
 	}
-	for chunk := range slices.Chunk(commands, catalog.MaxEntryCommands) { // a topic may already exist
-		if _, err := a.Deploy.Options.Node.ProposeAll(ctx, chunk...); err != nil {
-			return err
-		}
-	}
 	begin.At = a.Deploy.Now()
-	result, err := a.Deploy.Options.Node.Propose(ctx, begin)
-	a.id = result.Number
+	if err := a.propose(ctx, append(commands, begin)); err != nil || p.command != nil && a.id == 0 {
+		return err
+	}
 	select {
 	case a.started <- struct{}{}:
 	default:
 	}
-	return cmp.Or(err, failpoint.Hit(failpoint.ChangeSetBegun))
+	return failpoint.Hit(failpoint.ChangeSetBegun)
+}
+
+// propose enters the commands that create dead-letter topics, and then the change set.
+func (a *applying) propose(ctx context.Context, commands []catalog.Command) error {
+	var outcomes []raftmeta.Outcome
+	for chunk := range slices.Chunk(commands, catalog.MaxEntryCommands) {
+		some, err := a.Deploy.Options.Node.ProposeAll(ctx, chunk...)
+		if err != nil {
+			return err
+		}
+		outcomes = append(outcomes, some...)
+	}
+	begun := outcomes[len(outcomes)-1]
+	if a.id, a.unchanged = begun.Result.Number, begun.Result.Unchanged; begun.Err != nil || !slices.ContainsFunc(outcomes, func(o raftmeta.Outcome) bool { return o.Err != nil }) {
+		return begun.Err
+	}
+	for n := range a.plan.changes() { // a topic was created concurrently, or this reports the error
+		if len(n.preceding) > 0 {
+			if err := a.Deploy.CreateTopics(ctx, n.change); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // preparePipelines adds the commands of the changed pipelines to begin. It returns the commands that create their
@@ -209,7 +234,7 @@ func (a *applying) preparePipelines(ctx context.Context, begin *catalog.BeginCha
 	if len(nodes) == 0 {
 		return nil, nil
 	}
-	if err := a.Deploy.Options.Topics.CheckSpace(); err != nil {
+	if err := a.Deploy.Options.Topics.CheckSpace(); err != nil && a.plan.command == nil { // a command can be what frees space
 		return nil, err
 	}
 	err := each(nodes, func(n *node) (err error) {

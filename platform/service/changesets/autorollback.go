@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
@@ -16,33 +17,50 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
+// rollbackRetry is the pause after an automatic rollback has failed, for example because the object store was unavailable.
+const rollbackRetry = 5 * time.Second
+
 // rollBackProjects restores the previous change set of a project if the scheduler has rolled back one of the pipelines of its latest
-// one. That pipeline would otherwise run with other definitions than the rest of the project. Each leader tries once per change set.
-// It runs until ctx is canceled.
+// one. That pipeline would otherwise run with other definitions than the rest of the project. An attempt is repeated unless it was
+// refused. It runs until ctx is canceled.
 func (s *Service) rollBackProjects(ctx context.Context) {
-	tried, seen := map[key]bool{}, uint64(0)
+	due, seen, retries := map[key]time.Time{}, uint64(0), false // the zero time means never again
 	for backoff.Sleep(ctx, idleInterval) {
 		state := s.Deploy.Catalog()
-		if !s.Deploy.Options.Node.Leads() || state.Revision == seen {
+		if !s.Deploy.Options.Node.Leads() || state.Revision == seen && !retries {
 			continue
 		}
-		failed := map[key]bool{}
+		next := map[key]time.Time{}
+		seen, retries = state.Revision, false
 		for _, history := range historiesIn(state) {
 			if len(history) < 2 || !hasFailedRevision(state, history[len(history)-1]) {
 				continue
 			}
 			latest, previous := history[len(history)-1], history[len(history)-2]
 			k := key{latest.Namespace, latest.ID}
-			if failed[k] = true; tried[k] {
-				continue
+			at, tried := due[k]
+			if !tried || !at.IsZero() && time.Now().After(at) {
+				at = s.attemptRollback(ctx, latest, previous)
 			}
-			if err := panics.Catch(func() error { return s.rollBack(ctx, latest, previous) }); err != nil && ctx.Err() == nil {
-				s.Deploy.Options.Log.Warn("cannot roll back a project automatically, although one of its pipelines was rolled back; run weir rollback",
-					"namespace", latest.Namespace, "project", latest.Project, "change_set", latest.ID, "error", err)
-			}
+			next[k], retries = at, retries || !at.IsZero()
 		}
-		tried, seen = failed, state.Revision
+		due = next
 	}
+}
+
+// attemptRollback returns the time of the next attempt, or the zero time if there is none.
+func (s *Service) attemptRollback(ctx context.Context, latest, previous *catalog.ChangeSet) time.Time {
+	err := panics.Catch(func() error { return s.rollBack(ctx, latest, previous) })
+	if err == nil || ctx.Err() != nil {
+		return time.Time{}
+	}
+	log := s.Deploy.Options.Log.With("namespace", latest.Namespace, "project", latest.Project, "change_set", latest.ID, "error", err)
+	if errors.Is(err, pipelines.ErrRefused) {
+		log.Warn("cannot roll back a project automatically, although one of its pipelines was rolled back; run weir rollback")
+		return time.Time{}
+	}
+	log.Warn("failed to roll back a project automatically; retrying")
+	return time.Now().Add(rollbackRetry)
 }
 
 // historiesIn returns the change sets of each project that have switched or still can, oldest first.
@@ -107,4 +125,40 @@ func (s *Service) rollBack(ctx context.Context, latest, previous *catalog.Change
 		return refusalError(a.plan.objects())
 	}
 	return err
+}
+
+// pins returns the pipelines whose automatic rollback would restore a replaced definition, or break a reader of their views. Such a
+// pipeline fails instead. The pipelines of the project are not included, because they are rolled back together.
+func (p *plan) pins(ctx context.Context) (names []string, _ error) {
+	var reads []pipelines.ViewRead
+	for n := range p.changes() {
+		if n.change == nil {
+			continue
+		}
+		if reads = append(reads, n.change.Reads...); n.Dependent {
+			names = append(names, n.GetName())
+		}
+	}
+	if len(reads) == 0 {
+		return names, nil
+	}
+	state := p.draft.Catalog()
+	for producer := range state.Pipelines(p.Namespace) {
+		if !producer.OnTrial() || producer.Hidden() || p.owns(catalog.ObjectOf(catalog.ObjectPipeline, producer.Name)) {
+			continue
+		}
+		target, retained := state.PastRevision(producer.UID, producer.Current.Before)
+		if !retained {
+			continue
+		}
+		current, err := p.draft.ViewsOfPipeline(ctx, producer)
+		restored, otherErr := p.draft.ViewsOfPipeline(ctx, &catalog.Pipeline{Current: target.Revision})
+		if err = errors.Join(err, otherErr); err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(reads, func(r pipelines.ViewRead) bool { return r.BrokenBy(current, restored) != "" }) {
+			names = append(names, producer.Name)
+		}
+	}
+	return names, nil
 }

@@ -44,10 +44,12 @@ type plan struct {
 	planned  []*node                 // in the order of planning
 	changed  map[catalog.Object]bool // the definitions and materialized views whose meaning may change
 	blocked  map[catalog.Object]bool // the objects that were refused
-	newViews map[string]bool         // see deploy.Intent
+	newViews map[string]bool         // see deploy.Membership
 	readsNew map[*node]bool          // the results of forceIntermediates
 	forced   map[string]bool         // the pipelines that are rebuilt, although an update would suffice
-	feeders  map[string]bool         // see deploy.Intent.Feeds
+	feeders  map[string]bool         // see deploy.Membership
+	joint    bool                    // the backfill of the command switches together with other objects
+	isolated bool                    // the pipeline of the command shares nothing with other pipelines
 
 	newTopics   []*weirv1.CreateTopicRequest
 	topics      []catalog.TopicChange
@@ -71,16 +73,17 @@ func (s *Service) plan(ctx context.Context, r *Request) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	for {
+	for joint := false; ; {
 		p := &plan{
-			Service: s, Request: r, before: before, draft: s.Deploy.NewDraft(before), forced: forced, feeders: feeders,
+			Service: s, Request: r, before: before, draft: s.Deploy.NewDraft(before), forced: forced, feeders: feeders, joint: joint,
 			changed: map[catalog.Object]bool{}, blocked: map[catalog.Object]bool{}, newViews: map[string]bool{}, readsNew: map[*node]bool{},
 		}
-		if err := p.run(ctx); err != nil {
-			return nil, err
+		if err := p.run(ctx); err != nil || r.command != nil && r.command.Undecided {
+			return p, err
 		}
 		known := len(forced) + len(feeders)
-		if err := p.planMembers(ctx); err != nil || len(forced)+len(feeders) == known { // both sets only grow
+		joint = joint || p.requiresJointSwitch()
+		if err := p.planMembers(ctx); err != nil || len(forced)+len(feeders) == known && joint == p.joint { // both sets only grow
 			return p, err
 		}
 	}
@@ -188,7 +191,7 @@ func (p *plan) reject(n *node, problems ...*weirv1.Problem) {
 		if n.isPipeline() {
 			consequence = "keeps its previous definition"
 		}
-		n.Warnings = append(n.Warnings, &weirv1.Problem{Message: fmt.Sprintf("%s %s %s until you replace it: %s", n.GetKind(), n.GetName(), consequence, problems[0].GetMessage())})
+		n.Warnings = []*weirv1.Problem{{Message: fmt.Sprintf("%s %s %s until you replace it: %s", n.GetKind(), n.GetName(), consequence, problems[0].GetMessage())}}
 		p.markChanged(n)
 		p.settle(n, unchanged)
 		return
@@ -203,7 +206,7 @@ var rejections = []error{pipelines.ErrRefused, catalog.ErrInvalid, catalog.ErrIn
 
 // fail refuses a node if an error describes it. It returns any other error.
 func (p *plan) fail(n *node, err error) error {
-	if p.Statement != nil && !n.Dependent {
+	if (p.Statement != nil || p.command != nil) && !n.Dependent {
 		return err
 	}
 	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok {

@@ -1,6 +1,7 @@
 package changesets
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -108,7 +109,8 @@ func (p *plan) hiddenTopic(view *node) string {
 			declaresTopic := slices.Contains(frontend.ParseSQL(nil, n.definition.Statement).Resources(), catalog.ObjectOf(catalog.ObjectTopic, name))
 			return n.stored != nil || slices.Contains(n.before, o) || declaresTopic
 		})
-		if hides && slices.Contains(frontend.ParseSQL(nil, view.stored.Statement).Uses(), o) { // and not only after a rename
+		_, recorded := cmp.Or(frontend.StoredView(view.stored.Statement), &syntax.CreateView{}).Option(syntax.ReadsPrefix + name) // then it has read a deleted view
+		if hides && !recorded && slices.Contains(frontend.ParseSQL(nil, view.stored.Statement).Uses(), o) {                       // and not only after a rename
 			return name
 		}
 	}
@@ -119,7 +121,7 @@ func (p *plan) hiddenTopic(view *node) string {
 func (n *node) isRewritten() bool { return n.Dependent && n.stored.Statement != n.definition.Statement }
 
 func (p *plan) usesChanged(n *node) bool {
-	return slices.ContainsFunc(n.uses, func(o catalog.Object) bool { return p.changed[o] })
+	return slices.ContainsFunc(n.uses, p.isChanged)
 }
 
 // nameOf names an object in a message. The kind of a table is omitted, because it can also be a view.
@@ -149,6 +151,10 @@ func (p *plan) check(ctx context.Context, n *node, script *frontend.Script) (*sq
 
 // failDefinition is like fail, with the positions of the user's text.
 func (p *plan) failDefinition(ctx context.Context, n *node, err error) error {
+	if n.Dependent && !n.isRewritten() && p.wasInvalid(ctx, n) {
+		p.settle(n, unchanged)
+		return nil
+	}
 	if source := n.definition.Source; source != nil {
 		if _, located := p.check(ctx, n, source); located != nil {
 			return p.fail(n, located)
@@ -160,6 +166,12 @@ func (p *plan) failDefinition(ctx context.Context, n *node, err error) error {
 		}
 	}
 	return p.fail(n, err)
+}
+
+// wasInvalid reports whether a stored view has errors that the change set has not caused.
+func (p *plan) wasInvalid(ctx context.Context, n *node) bool {
+	_, err := p.Queries.Check(ctx, p.Deploy.NewDraft(p.before), p.Namespace, frontend.ParseSQL(nil, n.stored.Statement+";\nSHOW DATABASES"))
+	return n.stored.View && errors.As(err, new(*pipelines.ProblemsError))
 }
 
 // planViews validates plain views, which are in dependency order. One script binds each view of a chain once, where separate

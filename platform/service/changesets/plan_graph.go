@@ -82,7 +82,14 @@ func (p *plan) buildGraph(ctx context.Context) error {
 			n.after = append(n.after, catalog.ObjectOf(catalog.ObjectTable, view))
 		}
 	}
-	if err := p.addExisting(ctx); err != nil {
+	hasDependents, err := true, error(nil)
+	if p.command != nil {
+		hasDependents, err = p.addCommand(ctx)
+	}
+	if err == nil && hasDependents {
+		err = p.addExisting(ctx)
+	}
+	if err != nil {
 		return err
 	}
 	for _, n := range p.nodes {
@@ -141,12 +148,13 @@ func (p *plan) onlyAdds() bool {
 	return p.project == nil && len(p.Drops) == 0 && !slices.ContainsFunc(p.nodes, func(n *node) bool {
 		_, isTopic := p.before.Topic(p.Namespace, n.GetName())
 		_, isPipeline := p.before.PipelineNamed(p.Namespace, n.GetName())
-		for _, view := range n.after {
-			_, hides := p.before.Topic(p.Namespace, nameOf(view))
-			isTopic = isTopic || hides
-		}
-		return n.stored != nil || isTopic || isPipeline && n.isPipeline()
+		return n.stored != nil || isTopic || slices.ContainsFunc(n.after, p.namesTopic) || isPipeline && n.isPipeline()
 	})
+}
+
+func (p *plan) namesTopic(view catalog.Object) bool {
+	_, ok := p.before.Topic(p.Namespace, nameOf(view))
+	return ok
 }
 
 // withRenames returns the statement of a definition after the request's renames.

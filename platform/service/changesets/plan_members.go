@@ -24,7 +24,7 @@ func (p *plan) planMembers(ctx context.Context) error {
 		replaces := slices.ContainsFunc(n.after, func(view catalog.Object) bool {
 			return visible[view] || slices.ContainsFunc(p.providers[view], func(other *node) bool { return other != n })
 		})
-		if n.member = n.member || n.GetOutcome() == created && replaces && n.change.CheckBuildable() == nil; !n.member {
+		if n.member = n.member || n.GetOutcome() == created && p.command == nil && replaces && n.change.CheckBuildable() == nil; !n.member {
 			continue
 		}
 		for i := range n.change.Reads {

@@ -52,6 +52,8 @@ func (p *plan) dropPipeline(ctx context.Context, n *node) error {
 	n.Details = append(n.Details, "deletes its state and checkpoints")
 	if err := p.Deploy.CheckDeletion(ctx, old, ""); err != nil {
 		n.Losses = append(n.Losses, strings.TrimPrefix(problem.Message(err), "cannot delete pipeline "+old.Name+", because "))
+	} else if u, err := p.Deploy.UsesOf(ctx, old); err == nil && !u.HasFunctions() {
+		n.retirement.KeepsRows = true // rows can become pending until it has stopped
 	}
 	if g, err := p.Deploy.Graph(ctx, old); err == nil && pipelines.AnyOperator(g, hasUserState) {
 		n.Losses = append(n.Losses, "the state of its functions is discarded")
@@ -75,12 +77,19 @@ func versionOf(p *catalog.Pipeline) string {
 
 // planPipeline plans an affected pipeline. A dependent is not touched if only the rows of its input views change.
 func (p *plan) planPipeline(ctx context.Context, n *node) error {
+	if !n.Dependent && p.command != nil {
+		return p.planCommand(ctx, n)
+	}
 	if !n.Dependent || p.forced[n.GetName()] || slices.ContainsFunc(n.uses, p.isRedefined) {
 		return p.planScript(ctx, n)
 	}
 	misfit, err := p.misfitOf(ctx, n.existing)
 	if err != nil || misfit == "" {
 		return err
+	}
+	if p.removedUse(n.uses) != "" {
+		p.refuse(n, "", "%s", misfit)
+		return nil
 	}
 	if err = p.planScript(ctx, n); n.GetOutcome() == refused {
 		n.Problems[0].Message = misfit + ", and its query cannot follow: " + n.GetProblems()[0].GetMessage()
@@ -100,11 +109,9 @@ func (p *plan) misfitOf(ctx context.Context, reader *catalog.Pipeline) (string, 
 	for _, r := range u.ViewReads {
 		var before, after []pipelines.View
 		for _, n := range p.providers[catalog.ObjectOf(catalog.ObjectTable, r.View)] {
-			var old []pipelines.View
-			if n.existing != nil {
-				if old, err = p.Deploy.ViewsOfPipeline(ctx, n.existing); err != nil {
-					return "", err
-				}
+			old, err := p.viewsBefore(ctx, n)
+			if err != nil {
+				return "", err
 			}
 			if before = append(before, old...); n.change != nil {
 				after = append(after, n.change.Views...)
@@ -120,7 +127,7 @@ func (p *plan) misfitOf(ctx context.Context, reader *catalog.Pipeline) (string, 
 }
 
 func (p *plan) planScript(ctx context.Context, n *node) error {
-	intent := &deploy.Intent{Namespace: p.Namespace, Script: n.script, Rebuild: p.forced[n.GetName()], Follows: n.Dependent, NewViews: p.newViews, Feeds: p.feeders[n.GetName()], Renames: p.Renames}
+	intent := &deploy.Intent{Namespace: p.Namespace, Script: n.script, Rebuild: p.forced[n.GetName()], Follows: n.Dependent, Membership: p.membership(n), Renames: p.Renames}
 	if !n.Dependent && p.Statement != nil {
 		intent.Statement, intent.Rebuild = p.Statement, intent.Rebuild || p.Statement.Force
 	}
@@ -149,13 +156,31 @@ func (p *plan) planScript(ctx context.Context, n *node) error {
 	case len(c.Losses) > 0 && p.project == nil: // a statement cannot accept them
 		p.refuse(n, "", "%s", c.Losses[0])
 		return nil
+	case c.Rebuilds() && p.command != nil && !p.command.Rebuilds() && !p.command.Undecided:
+		p.refuse(n, "", "it would have to be rebuilt, which requires --backfill")
+		return nil
+	}
+	n.Details, n.Losses, n.Warnings = c.Details(), c.Losses, c.Warnings()
+	return p.adoptChange(ctx, n, c)
+}
+
+func (p *plan) membership(n *node) deploy.Membership {
+	return deploy.Membership{NewViews: p.newViews, Feeds: p.feeders[n.GetName()]}
+}
+
+// adoptChange enters the change of a pipeline into the draft, and settles its node.
+func (p *plan) adoptChange(ctx context.Context, n *node, c *deploy.Change) error {
+	before, err := p.viewsBefore(ctx, n)
+	if err != nil {
+		return err
 	}
 	if err := p.draft.Add(c); err != nil {
 		return p.fail(n, err)
 	}
-	n.change, n.Details, n.Losses, n.Warnings = c, c.Details(), c.Losses, c.Warnings()
-	n.versions = fmt.Sprint(versionOf(n.existing), jobgraph.DigestOf(c.Script().Text()), p.project.GetModuleVersions())
-	p.markChanged(n)
+	n.change, n.versions = c, fmt.Sprint(versionOf(n.existing), jobgraph.DigestOf(c.Script().Text()), p.project.GetModuleVersions())
+	for _, view := range reshapedViews(before, c.Views) {
+		p.changed[view] = true
+	}
 	switch {
 	case n.existing == nil:
 		p.settle(n, created)
@@ -191,39 +216,4 @@ func (p *plan) followingScript(ctx context.Context, dependent *catalog.Pipeline)
 
 func (p *plan) moduleVersions(modules []catalog.Digest) map[string]string {
 	return pipelines.ModuleVersions(p.before, p.Namespace, modules)
-}
-
-// checkReaders refuses the pipelines that would not fit the materialized views that they read, or would read their own.
-func (p *plan) checkReaders(ctx context.Context) error {
-	if len(p.blocked) > 0 || !slices.ContainsFunc(p.planned, func(n *node) bool { return n.isPipeline() && n.GetOutcome() != unchanged }) {
-		return nil
-	}
-	before, err := p.Deploy.NewDraft(p.before).Views(ctx, p.Namespace)
-	if err != nil {
-		return err
-	}
-	after, err := p.draft.Views(ctx, p.Namespace)
-	if err != nil {
-		return err
-	}
-	reads, err := p.draft.ViewReads(ctx, p.draft.Catalog(), p.Namespace)
-	for _, r := range reads {
-		n, reason := p.node(catalog.ObjectOf(catalog.ObjectPipeline, r.Reader.Name)), ""
-		switch at := slices.IndexFunc(after, func(v pipelines.View) bool { return v.Name == r.View }); {
-		case n.change == nil && p.changed[catalog.ObjectOf(catalog.ObjectTable, r.View)]:
-			n.Dependent, reason = n.script == nil, r.BrokenBy(before, after) // it can be the backfill of another change
-		case n.change != nil && at >= 0:
-			if reason = r.Misfit(&after[at]); reason == "" && readsItself(reads, &r) {
-				reason = "view " + r.View + " would depend on itself"
-			}
-		}
-		if reason != "" {
-			p.refuse(n, "", "%s", reason)
-		}
-	}
-	return err
-}
-
-func readsItself(all []pipelines.ViewRead, r *pipelines.ViewRead) bool {
-	return len(r.Feeds) > 0 && pipelines.DependentViews(all, r.View)[r.View]
 }

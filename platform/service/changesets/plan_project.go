@@ -104,6 +104,9 @@ func (p *plan) planRetention(n *node, old *catalog.Topic, next catalog.Retention
 
 // planTopicDrops drops the topics that have left the manifest, unless a remaining object uses them.
 func (p *plan) planTopicDrops(ctx context.Context) error {
+	if p.project == nil {
+		return nil
+	}
 	remaining := sync.OnceValues(func() ([]*weirv1.DependencyNode, error) {
 		return p.dependencies(ctx, p.draft.Service.Service, p.Namespace)
 	})

@@ -12,6 +12,9 @@ import (
 // checkMovedSinks lists a loss for each destination that one pipeline stops writing and another one starts to write. Offsets and
 // earlier output do not move with a sink.
 func (p *plan) checkMovedSinks(ctx context.Context) error {
+	if p.command != nil { // only its own sinks can change
+		return nil
+	}
 	left, gained := map[string]*node{}, map[*node]map[string]deploy.Destination{}
 	for n := range p.changes() {
 		if !n.isPipeline() || n.GetOutcome() == refused {

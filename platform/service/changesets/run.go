@@ -115,6 +115,9 @@ func (b *build) complete(ctx context.Context, set *catalog.ChangeSet) (waitsFor 
 		if failed, ok := state.TakenBack(p); ok && p.Current.Applied >= set.Since {
 			failures = append(failures, fmt.Sprintf("pipeline %s was rolled back automatically: %s", p.Name, failed.Failed.Text))
 		}
+		if err := s.Backfills.Retention(p.UID); err != nil {
+			failures = append(failures, fmt.Sprintf("%s; it stays stopped until you run weir pipeline delete %s --accept-data-loss", problem.Message(err), p.Name))
+		}
 	}
 	return "", s.end(ctx, key{set.Namespace, set.ID}, catalog.ChangeSetApplied, strings.Join(failures, "; "))
 }
@@ -134,7 +137,7 @@ func changedPipelines(state *catalog.State, namespace string, changes []catalog.
 func (s *Service) unsettled(ctx context.Context, namespace string, changes []catalog.Object) string {
 	state := s.Deploy.Catalog()
 	for p := range changedPipelines(state, namespace, changes) {
-		if replaced, ok := state.PipelineNamed(namespace, p.Name+backfill.Suffix); p.Dropped || ok && replaced.Succeeded {
+		if replaced, ok := state.PipelineNamed(namespace, p.Name+backfill.Suffix); p.Dropped && s.Backfills.Retention(p.UID) == nil || ok && replaced.Succeeded {
 			return "the previous version of pipeline " + p.Name + " is being deleted"
 		}
 		if p.Job.State.Active() && !p.Current.Covers(p.Job.Revision) {

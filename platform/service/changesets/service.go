@@ -1,4 +1,5 @@
-// Package changesets changes several objects of a namespace in one step. A change set comes from a project, or from SQL statements.
+// Package changesets changes several objects of a namespace in one step. A change set comes from a project, from SQL statements,
+// or from a command for one pipeline.
 //
 // Planning (the files plan*.go) enters the changes into a draft of the catalog, lower objects first, and plans every dependent
 // against it. Applying stores the result in one catalog entry. The leader then builds the pipelines that require a backfill,
@@ -48,9 +49,11 @@ type key struct {
 	id        uint64
 }
 
-// New returns the service.
+// New returns the service, which then commits the commands of o.Deploy.
 func New(o Options) *Service {
-	return &Service{Options: o, started: make(chan struct{}, 1), turns: map[string]chan struct{}{}, copies: map[catalog.Digest][]catalog.Object{}}
+	s := &Service{Options: o, started: make(chan struct{}, 1), turns: map[string]chan struct{}{}, copies: map[catalog.Digest][]catalog.Object{}}
+	o.Deploy.SetChangeSets(s)
+	return s
 }
 
 // Request contains the desired definitions of some objects.
@@ -72,7 +75,8 @@ type Request struct {
 	// Basis is the version of the catalog from which the definitions were derived, or nil.
 	Basis *catalog.State
 
-	project      *weirv1.Project // nil for statements
+	command      *deploy.Change  // see commands.go
+	project      *weirv1.Project // nil for statements and commands
 	rebuild      []string
 	adopt        bool
 	localModules []*weirv1.LocalModule

@@ -20,6 +20,9 @@ func (p *plan) checkCurrent(ctx context.Context, involved, changes []catalog.Obj
 	if !slices.Equal(slices.Collect(p.before.Tables(p.Namespace)), slices.Collect(now.Tables(p.Namespace))) {
 		return stale
 	}
+	if p.isolated {
+		return nil
+	}
 	others := slices.Concat(versionsOnlyIn(p.before, now, p.Namespace), versionsOnlyIn(now, p.before, p.Namespace))
 	if len(others) == 0 {
 		return nil

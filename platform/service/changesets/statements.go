@@ -50,7 +50,12 @@ func (s *Service) Define(ctx context.Context, r *Request) ([]*weirv1.ObjectChang
 		return a.plan.objects(), nil
 	case err != nil:
 		return nil, err
-	case a.id == 0:
+	}
+	if len(r.Pipelines) > 0 { // only a statement's own pipeline can discard state
+		n := a.plan.node(catalog.ObjectOf(catalog.ObjectPipeline, r.Pipelines[0].Name))
+		n.Warnings = append(n.Warnings, a.warnings...)
+	}
+	if a.id == 0 {
 		var changes []catalog.Object
 		for n := range a.plan.changes() {
 			if n.retirement != nil {

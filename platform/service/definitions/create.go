@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
@@ -193,15 +192,11 @@ func (x *execution) change(ctx context.Context, s *script, r *changesets.Request
 	}
 	r.Namespace, r.Pipelines = x.namespace, []project.Pipeline{{Name: s.pipeline, Script: script}}
 	objects, err := x.changes.Define(ctx, r)
-	switch refused := changesets.Refusal(objects); {
-	case err != nil:
+	if err != nil {
 		return outcome, err
-	case refused != nil && refused.GetDependent():
-		return outcome, problem.Hint(problem.Refuse(catalog.ErrInUse, "cannot change pipeline %s: the change would break %s", s.pipeline, changesets.BrokenDependents(objects)),
-			"change or drop the readers first, or add CASCADE before AS and replace them afterward")
-	case refused != nil:
-		return outcome, problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot change pipeline %s: %s", s.pipeline, refused.GetProblems()[0].GetMessage()),
-			"%s", cmp.Or(refused.GetProblems()[0].GetHint(), "SHOW PIPELINES lists the views that each pipeline reads"))
+	}
+	if changesets.Refusal(objects) != nil {
+		return outcome, changesets.PipelineRefusal(s.pipeline, objects, "change or drop the readers first, or add CASCADE before AS and replace them afterward")
 	}
 	for _, o := range objects {
 		for _, w := range o.GetWarnings() {

@@ -142,12 +142,11 @@ func (s *Service) Delete(ctx context.Context, r *weirv1.DeletePipelineRequest) (
 	if err := s.DropFunctionTopics(ctx, p.Namespace, p.Name); err != nil {
 		return nil, fmt.Errorf("cannot delete pipeline %s: %w", p.Name, err)
 	}
-	orphans := s.orphanWarnings(ctx, p)
 	warnings, err := s.Remove(ctx, p)
 	if err != nil {
 		return nil, err
 	}
-	return &weirv1.DeletePipelineResponse{Warnings: append(warnings, orphans...)}, nil
+	return &weirv1.DeletePipelineResponse{Warnings: warnings}, nil
 }
 
 // Remove takes a pipeline out of the catalog, and then what was left of it.

@@ -15,7 +15,7 @@ import (
 // CheckDeletion returns an error that names the unfinished work that deleting a pipeline would discard, or the readers
 // that would lose their incomplete mark. accept tells the user how to accept the loss.
 func (s *Service) CheckDeletion(ctx context.Context, p *catalog.Pipeline, accept string) error {
-	if p.Hidden() { // the pipeline that has the name continues the work
+	if p.Hidden() && !p.KeepsRows { // the pipeline that has the name continues the work
 		return nil
 	}
 	g, err := s.Graph(ctx, p)
@@ -30,7 +30,7 @@ func (s *Service) CheckDeletion(ctx context.Context, p *catalog.Pipeline, accept
 		return problem.Hint(problem.Refuse(ErrRefused, "cannot delete pipeline %s, because it may have unfinished work: %v", p.Name, err),
 			"retry later, or skip this check with %s", accept)
 	}
-	if s.Options.MarkedReader == nil {
+	if s.Options.MarkedReader == nil || p.Hidden() {
 		return nil
 	}
 	if reader := s.Options.MarkedReader(ctx, p); reader != "" {

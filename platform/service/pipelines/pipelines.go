@@ -268,7 +268,7 @@ func (s *Service) Describe(state *catalog.State, p *catalog.Pipeline) *weirv1.Pi
 	if r := &p.Current; r.Canary != 0 {
 		out.Canary = &weirv1.Canary{Share: uint32(r.Canary), Since: Timestamp(r.Applied), Others: r.Before}
 	}
-	if p.Succeeds != nil {
+	if out.OriginUid = p.Origin; p.Succeeds != nil {
 		if old, ok := state.Pipeline(p.Succeeds.UID); ok {
 			out.Replaces = old.Name
 		}

@@ -169,21 +169,3 @@ func (r *ViewRead) Misfit(v *View) string {
 	}
 	return ""
 }
-
-// orphanWarnings names the pipelines that read the views of a pipeline that is being deleted.
-func (s *Service) orphanWarnings(ctx context.Context, p *catalog.Pipeline) (warnings []string) {
-	u, _ := s.UsesOf(ctx, p) // a damaged pipeline must not prevent a deletion
-	if len(u.views) == 0 || p.Hidden() {
-		return nil
-	}
-	reads, _ := s.ViewReads(ctx, s.Catalog(), p.Namespace)
-	for _, r := range reads {
-		if r.Reader.UID != p.UID && r.BrokenBy(u.views, nil) != "" {
-			warnings = append(warnings, fmt.Sprintf("pipeline %s reads view %s, and cannot run until that view exists again", r.Reader.Name, r.View))
-		}
-	}
-	for _, plain := range BrokenViews(s.Catalog(), p.Namespace, u.views, nil) {
-		warnings = append(warnings, "the deletion breaks "+plain)
-	}
-	return slices.Compact(warnings)
-}

@@ -92,10 +92,10 @@ func TestFilesCannotBreakTheReadersOfTheirViews(t *testing.T) {
 	u.apply("lower.sql", first, "--stopped")
 	u.apply("lower.sql", first+"CREATE MATERIALIZED VIEW b AS SELECT cents FROM sales", "--stopped")
 	u.contains(u.apply("upper.sql", "CREATE MATERIALIZED VIEW c AS SELECT * FROM a, b", "--stopped"), "applied")
-	u.contains(u.apply("lower.sql", first+"CREATE MATERIALIZED VIEW b AS SELECT cents FROM c", "--stopped", "--allow-dropped-state"), "view b would depend on itself")
+	u.contains(u.apply("lower.sql", first+"CREATE MATERIALIZED VIEW b AS SELECT cents FROM c", "--stopped", "--allow-dropped-state"), "would depend on itself")
 	u.contains(u.apply("lower.sql", sales+"CREATE MATERIALIZED VIEW b AS SELECT city FROM a", "--stopped"), "unknown table a")
 	u.contains(u.weir("pipeline", "rollback", "lower", "--allow-dropped-state"), "would break pipeline upper (view b is removed)")
-	u.contains(u.weir("pipeline", "rollback", "lower", "--allow-dropped-state", "--cascade"), "the change breaks pipeline upper")
+	u.contains(u.weir("pipeline", "rollback", "lower", "--allow-dropped-state", "--cascade"), "pipeline upper keeps its previous definition until you replace it: view b is removed")
 	u.contains(u.weir("pipeline", "delete", "lower", "--yes"), "pipeline upper reads view a")
 }
 

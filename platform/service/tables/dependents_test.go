@@ -18,13 +18,14 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/server"
 )
 
 const soldTable = "CREATE TABLE sales (city STRING, net INT, gross INT) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json')"
 
-func withSales(t *testing.T) (*user, string) {
+func withSales(t *testing.T, changes ...func(*server.Options)) (*user, string) {
 	t.Parallel()
-	u, s := start(t, t.TempDir())
+	u, s := start(t, t.TempDir(), changes...)
 	t.Cleanup(func() { s.Close() })
 	u.weir("topic", "create", "sold")
 	u.publish(`{"city":"Oslo","net":100,"gross":125,"tax":25}`, `{"city":"Rome","net":10,"gross":12,"tax":2}`)
@@ -180,13 +181,18 @@ func TestADiamondIsRebuiltWhileRecordsArrive(t *testing.T) {
 	}
 }
 
+// tooWide makes a pipeline wait indefinitely on a server with fewSlots.
+const tooWide = "SET 'parallelism.default' = '16';"
+
+func fewSlots(o *server.Options) { o.Slots = 8 }
+
 func TestAnotherStatementCancelsAReplacement(t *testing.T) {
-	u, _ := withSales(t)
+	u, _ := withSales(t, fewSlots)
 	const replace = "CREATE OR REPLACE MATERIALIZED VIEW total AS SELECT "
-	stuck := func() chan string { // the query fails at Rome's row, and is restarted until it is canceled
+	stuck := func() chan string { // until it is canceled
 		done := make(chan string, 1)
 		go func() {
-			done <- u.sql("SET 'pipeline.errors' = 'fail';" + replace + "SUM(1 / (net - 10)) AS n FROM sales")
+			done <- u.sql(tooWide + replace + "MAX(net) AS n FROM sales GROUP BY city")
 		}()
 		u.await("SHOW PIPELINES", "total-next")
 		return done

@@ -57,6 +57,7 @@ type statementTrial struct {
 	conn  *pgx.Conn
 	views []*modelView
 	names int
+	slack float64 // by which an earlier result can exceed the current one
 }
 
 func TestGeneratedStatementsKeepTheirDependentsCorrect(t *testing.T) {
@@ -127,7 +128,7 @@ func (s *statementTrial) awaitValue(v *modelView) {
 		if got.Float64 == v.value() {
 			return
 		}
-		if got.Valid && (got.Float64 < 1 || got.Float64 > v.value()) || time.Now().After(deadline) {
+		if got.Valid && (got.Float64 < 1 || got.Float64 > v.value()+s.slack) || time.Now().After(deadline) {
 			s.t.Fatalf("%s: got %v (error %v), want %v", v.name, got, err, v.value())
 		}
 	}

@@ -76,15 +76,14 @@ func TestAStalePlanIsRefused(t *testing.T) {
 }
 
 func TestACanceledChangeSetChangesNothing(t *testing.T) {
-	u, _ := withSales(t)
+	u, _ := withSales(t, fewSlots)
 	dir := t.TempDir()
 	const total = "CREATE MATERIALIZED VIEW total AS SELECT SUM(amount) AS n FROM amounts"
 	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql", soldTable+"; CREATE VIEW amounts AS SELECT net AS amount FROM sales", "total.sql", total)
 	u.contains(u.weir("apply", dir), "applied")
 	u.await("SELECT * FROM total", "n\n110")
 
-	// The new query fails at Rome's row, and is restarted until it is canceled.
-	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql", soldTable+"; CREATE VIEW amounts AS SELECT 1 / (net - 10) AS amount FROM sales", "total.sql", "SET 'pipeline.errors' = 'fail';"+total)
+	writeProject(t, dir, "weir-project.yaml", shopManifest, "a.sql", soldTable+"; CREATE VIEW amounts AS SELECT net + 1 AS amount FROM sales", "total.sql", tooWide+total+" GROUP BY amount")
 	u.contains(u.weir("apply", dir, "--no-wait"), "* pipeline total: rebuilt", "started change set 2")
 	u.wants("DROP VIEW amounts CASCADE", "change set 2")
 	u.contains(u.weir("changeset", "cancel", "2"), "canceled")

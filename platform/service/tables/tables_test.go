@@ -27,11 +27,15 @@ type user struct {
 	url string
 }
 
-func start(t *testing.T, dir string) (*user, server.Server) {
+func start(t *testing.T, dir string, changes ...func(*server.Options)) (*user, server.Server) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	s, err := server.Start(ctx, server.Options{DataDir: dir, Listen: "127.0.0.1:0", Postgres: "127.0.0.1:0", LogBytes: 1 << 30})
+	o := server.Options{DataDir: dir, Listen: "127.0.0.1:0", Postgres: "127.0.0.1:0", LogBytes: 1 << 30}
+	for _, change := range changes {
+		change(&o)
+	}
+	s, err := server.Start(ctx, o)
 	if err != nil {
 		t.Fatal(err)
 	}

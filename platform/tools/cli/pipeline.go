@@ -324,7 +324,7 @@ prints a warning; --build rebuilds it.`,
 		}),
 	}
 	f := cmd.Flags()
-	f.BoolVar(&cascade, "cascade", false, "apply the change even if it breaks pipelines that read its views")
+	f.BoolVar(&cascade, "cascade", false, "apply the change even if a reader of its views cannot follow")
 	f.BoolVar(&allow, "allow-dropped-state", false, "apply the change even if it drops state")
 	f.BoolVar(&backfill, "backfill", false, "rebuild views and sinks from their sources while the old ones remain readable")
 	f.BoolVar(&replan, "replan", false, "compile the file again even if it is unchanged")

@@ -147,7 +147,7 @@ recomputes it. A rollback that would drop state is rejected unless you pass
 		}),
 	}
 	noWaitFlag(cmd, &noWait)
-	cmd.Flags().BoolVar(&cascade, "cascade", false, "roll back even if that breaks pipelines that read its views")
+	cmd.Flags().BoolVar(&cascade, "cascade", false, "roll back even if a reader of its views cannot follow")
 	cmd.Flags().BoolVar(&backfill, "backfill", false, "recompute all results, and rebuild output topics")
 	cmd.Flags().BoolVar(&allow, "allow-dropped-state", false, "roll back even if state is dropped")
 	outputFlag(cmd, &o, formatTable, formatJSON)

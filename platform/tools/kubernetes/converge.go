@@ -38,6 +38,7 @@ type kind interface {
 type object struct {
 	uid       string
 	successor string // the UID of a backfill in progress
+	origin    string // see weirv1.Pipeline
 	revision  uint64
 	created   time.Time
 

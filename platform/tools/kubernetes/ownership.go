@@ -27,6 +27,8 @@ type ownership struct {
 	UID       string `json:"uid,omitempty"`
 	// Successor is the UID of a backfill, which the pipeline has after the cutover.
 	Successor string `json:"successor,omitempty"`
+	// Origin identifies the pipeline through backfills that the operator has not seen, such as when it follows a changed view.
+	Origin string `json:"origin,omitempty"`
 	// Pending is set before the spec is applied and cleared when the result is recorded.
 	Pending bool `json:"pending,omitempty"`
 	// Unproven is set if the resource predates ownership records and was claimed before its object could be checked.
@@ -93,7 +95,7 @@ func (p *pass) prove(ctx context.Context, t *task) (owned bool, err error) {
 	switch {
 	case o.uid == own.UID:
 		owned = true
-	case o.uid == own.Successor:
+	case o.uid == own.Successor, o.origin != "" && own.Cluster == p.cluster && (o.origin == own.Origin || o.origin == own.UID):
 		owned, own.Revision, own.Backfill = true, o.revision, false
 	case o.uid == t.Metadata.Annotations[adoptAnnotation]:
 		owned, *own = true, ownership{Instance: own.Instance}
@@ -108,6 +110,7 @@ func (p *pass) prove(ctx context.Context, t *task) (owned bool, err error) {
 	}
 	if owned {
 		own.Resource, own.Cluster, own.Namespace, own.UID, own.Successor = t.Metadata.UID, p.cluster, t.namespace, o.uid, o.successor
+		own.Origin = o.origin
 	}
 	return owned, err
 }

@@ -77,7 +77,7 @@ func (k *pipelineKind) find(ctx context.Context, t *task, fresh bool) (*object, 
 	if p == nil {
 		return nil, nil
 	}
-	return &object{uid: p.GetUid(), successor: backfill.GetUid(), revision: p.GetRevision(), created: p.GetCreated().AsTime(), pipeline: p, backfill: backfill}, nil
+	return &object{uid: p.GetUid(), successor: backfill.GetUid(), origin: p.GetOriginUid(), revision: p.GetRevision(), created: p.GetCreated().AsTime(), pipeline: p, backfill: backfill}, nil
 }
 
 func (k *pipelineKind) matches(ctx context.Context, t *task) (bool, error) {

@@ -102,6 +102,26 @@ func TestBackfillAndDroppedStateRequireTheirFields(t *testing.T) {
 	}
 }
 
+func TestAResourceKeepsAPipelineThatFollowsAChangedView(t *testing.T) {
+	f := newFixture(t)
+	f.put("counts", view("counts", "COUNT(*)"))
+	f.expect("pipelines/counts", "running", true, "")
+	f.put("most", "CREATE MATERIALIZED VIEW most AS SELECT MAX(n) AS n FROM counts")
+	f.expect("pipelines/most", "running", true, "")
+	f.fill("most")
+	for _, sqlType := range []string{"DOUBLE", "INT"} { // the operator sees neither backfill
+		reader := f.pipeline("most").GetUid()
+		file := "SET 'pipeline.name' = 'counts';" + view("counts", "CAST(COUNT(*) AS "+sqlType+")")
+		_, err := f.Pipelines.ApplyPipeline(t.Context(), connect.NewRequest(&weirv1.ApplyPipelineRequest{File: file, Backfill: true}))
+		Must(t, err)
+		Until(t, "the reader is rebuilt", func() bool { return f.pipeline("most").GetUid() != reader })
+	}
+	f.expect("pipelines/most", "running", true, "")
+	if f.remove("pipelines/most"); f.pipeline("most") != nil {
+		t.Error("the resource has lost its pipeline")
+	}
+}
+
 // failedRevisions reports every revision as rolled back.
 type failedRevisions struct {
 	weirv1connect.PipelineServiceClient

@@ -665,7 +665,7 @@ type ApplyPipelineRequest struct {
 	// The versions to use instead of the latest ones, as sha256:HEX by module name. A client that pushes modules sets
 	// this field, because another client can push a module with the same name before the pipeline is applied.
 	ModuleVersions map[string]string `protobuf:"bytes,11,rep,name=module_versions,json=moduleVersions,proto3" json:"module_versions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	Cascade        bool              `protobuf:"varint,12,opt,name=cascade,proto3" json:"cascade,omitempty"` // Apply the change even if it breaks pipelines that read the views of this one.
+	Cascade        bool              `protobuf:"varint,12,opt,name=cascade,proto3" json:"cascade,omitempty"` // Apply the change even if a reader of its views cannot follow.
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -880,13 +880,15 @@ type Pipeline struct {
 	RunningParallelism uint32                 `protobuf:"varint,16,opt,name=running_parallelism,json=runningParallelism,proto3" json:"running_parallelism,omitempty"` // The parallelism of the running tasks; 0 if none are running.
 	FileParallelism    uint32                 `protobuf:"varint,17,opt,name=file_parallelism,json=fileParallelism,proto3" json:"file_parallelism,omitempty"`          // The parallelism in the applied file, which rescaling does not change.
 	// When the idle pipeline went to sleep (scaled to zero) and released its slots.
-	AsleepSince   *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=asleep_since,json=asleepSince,proto3" json:"asleep_since,omitempty"`
-	WakesAt       *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=wakes_at,json=wakesAt,proto3" json:"wakes_at,omitempty"` // When a timer will wake the pipeline, if one is set.
-	WakesOn       []string               `protobuf:"bytes,20,rep,name=wakes_on,json=wakesOn,proto3" json:"wakes_on,omitempty"` // The pipeline wakes when a record arrives in one of these topics.
-	Canary        *Canary                `protobuf:"bytes,23,opt,name=canary,proto3" json:"canary,omitempty"`                  // Set if some keys run different code than the others.
-	Replaces      string                 `protobuf:"bytes,24,opt,name=replaces,proto3" json:"replaces,omitempty"`              // The pipeline that this one replaces once it has caught up; empty if there is none.
-	Autoscaling   *FollowedLoad          `protobuf:"bytes,25,opt,name=autoscaling,proto3" json:"autoscaling,omitempty"`        // Unset if the file fixes the parallelism.
-	Incomplete    []*IncompleteResult    `protobuf:"bytes,26,rep,name=incomplete,proto3" json:"incomplete,omitempty"`          // Set in lists and in the status.
+	AsleepSince *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=asleep_since,json=asleepSince,proto3" json:"asleep_since,omitempty"`
+	WakesAt     *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=wakes_at,json=wakesAt,proto3" json:"wakes_at,omitempty"` // When a timer will wake the pipeline, if one is set.
+	WakesOn     []string               `protobuf:"bytes,20,rep,name=wakes_on,json=wakesOn,proto3" json:"wakes_on,omitempty"` // The pipeline wakes when a record arrives in one of these topics.
+	Canary      *Canary                `protobuf:"bytes,23,opt,name=canary,proto3" json:"canary,omitempty"`                  // Set if some keys run different code than the others.
+	Replaces    string                 `protobuf:"bytes,24,opt,name=replaces,proto3" json:"replaces,omitempty"`              // The pipeline that this one replaces once it has caught up; empty if there is none.
+	Autoscaling *FollowedLoad          `protobuf:"bytes,25,opt,name=autoscaling,proto3" json:"autoscaling,omitempty"`        // Unset if the file fixes the parallelism.
+	Incomplete  []*IncompleteResult    `protobuf:"bytes,26,rep,name=incomplete,proto3" json:"incomplete,omitempty"`          // Set in lists and in the status.
+	// The UID of the first pipeline that backfills have replaced with this one; empty if there was no backfill.
+	OriginUid     string `protobuf:"bytes,27,opt,name=origin_uid,json=originUid,proto3" json:"origin_uid,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1087,6 +1089,13 @@ func (x *Pipeline) GetIncomplete() []*IncompleteResult {
 		return x.Incomplete
 	}
 	return nil
+}
+
+func (x *Pipeline) GetOriginUid() string {
+	if x != nil {
+		return x.OriginUid
+	}
+	return ""
 }
 
 // Canary describes which keys run the code of the current revision.
@@ -4965,7 +4974,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tunchanged\x18\x02 \x01(\bR\tunchanged\x121\n" +
 	"\x04diff\x18\x03 \x01(\v2\x1d.weir.v1.DiffPipelineResponseR\x04diff\x12,\n" +
 	"\bwarnings\x18\x04 \x03(\v2\x10.weir.v1.ProblemR\bwarnings\x12,\n" +
-	"\x05graph\x18\x05 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\x9d\a\n" +
+	"\x05graph\x18\x05 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\xbc\a\n" +
 	"\bPipeline\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -4994,7 +5003,9 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\vautoscaling\x18\x19 \x01(\v2\x15.weir.v1.FollowedLoadR\vautoscaling\x129\n" +
 	"\n" +
 	"incomplete\x18\x1a \x03(\v2\x19.weir.v1.IncompleteResultR\n" +
-	"incompleteJ\x04\b\x15\x10\x16J\x04\b\x16\x10\x17R\bsucceedsR\afollows\"h\n" +
+	"incomplete\x12\x1d\n" +
+	"\n" +
+	"origin_uid\x18\x1b \x01(\tR\toriginUidJ\x04\b\x15\x10\x16J\x04\b\x16\x10\x17R\bsucceedsR\afollows\"h\n" +
 	"\x06Canary\x12\x14\n" +
 	"\x05share\x18\x01 \x01(\rR\x05share\x120\n" +
 	"\x05since\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x16\n" +

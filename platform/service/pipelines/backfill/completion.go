@@ -22,6 +22,9 @@ func (s *Service) remove(ctx context.Context, state *catalog.State, replaced *ca
 		if _, reserved := s.reserved.Load(replaced.UID); reserved {
 			return nil
 		}
+		if replaced.KeepsRows && s.retains(ctx, replaced) {
+			return nil
+		}
 		_, err := s.RemoveDropped(ctx, replaced) // the warnings are logged
 		return err
 	}
@@ -42,6 +45,35 @@ func (s *Service) remove(ctx context.Context, state *catalog.State, replaced *ca
 	}
 	_, err := s.Remove(ctx, replaced) // the warnings are logged
 	return err
+}
+
+// retentionCheck is how often the pending rows of a dropped pipeline are counted.
+const retentionCheck = 15 * time.Second
+
+// retention is the reason why a dropped pipeline has not been deleted.
+type retention struct {
+	reason  error
+	checked time.Time
+}
+
+// retains reports whether deleting a dropped pipeline could discard pending rows.
+func (s *Service) retains(ctx context.Context, p *catalog.Pipeline) bool {
+	if r, ok := s.retained.Load(p.UID); ok && time.Since(r.(retention).checked) < retentionCheck {
+		return true
+	}
+	reason := s.CheckDeletion(ctx, p, "weir pipeline delete --accept-data-loss")
+	if s.retained.Delete(p.UID); reason != nil {
+		s.retained.Store(p.UID, retention{reason, time.Now()})
+	}
+	return reason != nil
+}
+
+// Retention returns why a dropped pipeline has not been deleted, or nil if no reason is known.
+func (s *Service) Retention(uid string) error {
+	if r, ok := s.retained.Load(uid); ok {
+		return r.(retention).reason
+	}
+	return nil
 }
 
 // Reserve leaves the deletion of a pipeline that is about to be dropped to the caller, which can then report its warnings. After

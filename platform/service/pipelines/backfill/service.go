@@ -18,6 +18,7 @@ type Service struct {
 
 	pausing sync.Mutex // orders the pause of a backfill and the resume of its original
 
+	retained sync.Map // the retention of dropped pipelines, by UID
 	reserved sync.Map // the UIDs of the pipelines that Run does not delete; see Reserve
 
 	mu    sync.Mutex        // guards short

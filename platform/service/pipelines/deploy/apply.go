@@ -107,10 +107,15 @@ func (s *Service) diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*wei
 	if _, err := s.checkSubscriptions(ctx, c.plan); err != nil {
 		return nil, err
 	}
-	if c.old == nil || c.savepoint != nil || c.canary != 0 {
-		return c.diff(), nil
+	diff := c.diff()
+	if c.old != nil && c.savepoint == nil && c.canary == 0 {
+		if diff, err = s.previewBackfill(ctx, c); err != nil {
+			return nil, err
+		}
 	}
-	return s.previewBackfill(ctx, c)
+	dependents, err := s.describeDependents(ctx, c)
+	diff.Graph = append(diff.Graph, dependents...)
+	return diff, err
 }
 
 // Apply creates a pipeline or a new revision of it. If the autoscaler changes the parallelism concurrently, the file is
@@ -157,12 +162,11 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest, scr
 	if err != nil {
 		return nil, err
 	}
-	d.cascade = r.GetCascade()
-	command := &catalog.ApplyPipeline{From: d.start}
+	var command catalog.ApplyPipeline
 	if r.GetStopped() {
 		command.Desired = catalog.DesiredStopped
 	}
-	result, err := s.commit(ctx, d, command)
+	result, err := s.commit(ctx, d, command, r.GetCascade())
 	if err != nil {
 		return nil, err
 	}
@@ -171,11 +175,11 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest, scr
 			return nil, fmt.Errorf("apply pipeline %s: %w", d.name(), err)
 		}
 	}
-	out := &weirv1.ApplyPipelineResponse{Unchanged: result.Unchanged, Diff: d.changes, Warnings: pipelines.Problems(d.warnings)}
+	out := &weirv1.ApplyPipelineResponse{Unchanged: result.Unchanged, Diff: d.changes, Warnings: result.Warnings}
 	if d.backfill == nil {
 		out.Graph = pipelines.Operators(d.Graph)
 	}
-	if out.Pipeline, err = s.describeCommitted(result, "apply", d.name()); err != nil {
+	if out.Pipeline, err = s.describeCommitted(result.UID, "apply", d.name()); err != nil {
 		return nil, err
 	}
 	return out, nil

@@ -5,68 +5,21 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
-	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/panics"
-	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
-	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
-
-// commit stores the objects of a decision and records them in the catalog. It completes the command, in which the
-// caller has set what the request asks for.
-func (s *Service) commit(ctx context.Context, d *decision, c *catalog.ApplyPipeline) (catalog.Result, error) {
-	if err := s.Options.Node.RequireFormat(ctx); err != nil {
-		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", d.name(), err)
-	}
-	views, err := s.viewChangeOf(ctx, d)
-	if err != nil {
-		return catalog.Result{}, err
-	}
-	copies := d.script.Copies()
-	if !views.empty() || d.backfill != nil || d.Messages != "" || len(copies) > 0 {
-		// Function types and views are unique, so no other pipeline may claim one between the check and the catalog entry.
-		// A change set holds the same lock while it replaces definitions.
-		s.Typing().Lock()
-		defer s.Typing().Unlock()
-		if err := s.namesFree(ctx, s.Catalog(), d.plan); err != nil {
-			return catalog.Result{}, err
-		}
-		if d.submission.outdated(s.Catalog(), d.namespace, copies) {
-			return catalog.Result{}, errMoved
-		}
-	}
-	changes := slices.Concat(pipelines.ViewObjects(views.before), pipelines.ViewObjects(views.after), []catalog.Object{catalog.ObjectOf(catalog.ObjectPipeline, d.name())})
-	if err := pipelines.CheckChangeSets(s.Catalog(), d.namespace, changes, append(copies, pipelines.ReadObjects(views.reads)...)); err != nil {
-		return catalog.Result{}, fmt.Errorf("cannot change pipeline %s: %w", d.name(), err)
-	}
-	if err := s.checkDependencies(ctx, d, &views); err != nil {
-		return catalog.Result{}, err
-	}
-	s.Naming().Lock()
-	defer s.Naming().Unlock()
-	letters, err := s.prepareCommand(ctx, d, c)
-	if err != nil {
-		return catalog.Result{}, err
-	}
-	result, err := s.enter(ctx, d.plan, append(letters, c))
-	if d.backfill != nil {
-		return result, err
-	}
-	return result, s.moved(d.old, err)
-}
 
 // prepareCommand completes the command of a decision, and stores the objects that it refers to. It returns the command that creates
 // the dead-letter topic, if one has to precede it. The caller holds Naming until the catalog refers to the objects.
@@ -147,19 +100,6 @@ func (s *Service) commitParallelism(ctx context.Context, d *decision, c *catalog
 	return s.Options.Node.Propose(ctx, c)
 }
 
-// enter proposes the commands of a plan, and returns the result of the last one.
-func (s *Service) enter(ctx context.Context, p *plan, commands []catalog.Command) (catalog.Result, error) {
-	outcomes, err := s.Options.Node.ProposeAll(ctx, commands...)
-	if err != nil {
-		return catalog.Result{}, err
-	}
-	last := outcomes[len(outcomes)-1]
-	if last.Err == nil && outcomes[0].Err != nil { // the topic was created concurrently, or this call reports the error
-		last.Err = s.makeTopics(ctx, p, true)
-	}
-	return last.Result, last.Err
-}
-
 // sign records the author of a change, and whether tasks can be hot swapped to it.
 func (p *plan) sign(ctx context.Context, c *catalog.ApplyPipeline) {
 	if c.By = auth.From(ctx).ID; c.Migrates {
@@ -193,31 +133,6 @@ func (s *Service) storePlan(ctx context.Context, p *plan, final storedGraph, sta
 			})
 		},
 	)
-}
-
-// describeCommitted returns the pipeline that a commit has changed.
-func (s *Service) describeCommitted(result catalog.Result, verb, name string) (*weirv1.Pipeline, error) {
-	state := s.Catalog()
-	now, ok := state.Pipeline(result.UID)
-	if !ok {
-		return nil, problem.Refuse(catalog.ErrConflict, "cannot %s pipeline %s: the pipeline was deleted concurrently", verb, name)
-	}
-	return s.Describe(state, now), nil
-}
-
-// errMoved reports that a file has to be planned again, because autoscaling or a migration has replaced its pipeline's revision,
-// or because a definition that it uses has changed.
-var errMoved = errors.New("was rescaled concurrently")
-
-// moved distinguishes a concurrent rescale from a conflict with another user's revision.
-func (s *Service) moved(old *catalog.Pipeline, err error) error {
-	if old == nil || !errors.Is(err, catalog.ErrConflict) {
-		return err
-	}
-	if now, ok := s.Catalog().Pipeline(old.UID); ok && now.Current.Number != old.Current.Number && (now.Current.Covers(old.Current.Number) || isMigrationOf(s.Catalog(), now, old)) {
-		return errMoved
-	}
-	return err
 }
 
 // together runs functions concurrently, and returns the first error in argument order.

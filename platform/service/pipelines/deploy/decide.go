@@ -17,7 +17,6 @@ type decision struct {
 	changes     *weirv1.DiffPipelineResponse
 	warnings    warnings
 	start       catalog.StartFrom
-	cascade     bool // the user accepts that readers of the views break
 	inherited   bool // see inheritsRows
 	// backfill is set if the plan runs as a second pipeline, which then replaces the existing one.
 	backfill *rebuild

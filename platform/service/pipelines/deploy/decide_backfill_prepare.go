@@ -133,7 +133,7 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 		return err
 	}
 	b.Sources, b.Topics, b.lost, b.renewed = map[string]string{}, map[string]string{}, map[string]string{}, map[string]*catalog.Topic{}
-	b.Complete, b.staged = !b.acceptsLoss, backfill.UsesEventTime(b.Graph) || b.intent != nil
+	b.Complete, b.staged = !b.acceptsLoss, backfill.UsesEventTime(b.Graph) || b.member != nil
 	if slices.ContainsFunc(b.outcomes, func(o outcome) bool { return o.Kind == sink.Kind }) {
 		if b.failed, err = s.failuresOf(ctx, b.old); err != nil {
 			return err
@@ -189,7 +189,7 @@ func (s *Service) prepare(ctx context.Context, b *rebuild) (err error) {
 // member, whose epochs it could not serve from the positions of the paused original.
 func (b *rebuild) releaseViewSources() error {
 	reads, err := pipelines.ViewReadsOf(b.Graph)
-	if b.intent == nil || !b.intent.Feeds && !slices.ContainsFunc(reads, func(r pipelines.ViewRead) bool { return b.intent.NewViews[r.View] }) {
+	if b.member == nil || !b.member.Feeds && !slices.ContainsFunc(reads, func(r pipelines.ViewRead) bool { return b.member.NewViews[r.View] }) {
 		return err
 	}
 	for _, r := range reads {

@@ -51,11 +51,21 @@ func (d *Draft) Retire(r catalog.Retirement) error {
 
 // Add enters a planned pipeline into the draft, as it will be after the switch.
 func (d *Draft) Add(c *Change) error {
-	revision := c.decision.revision(c.decision.final)
-	revision.Modules = nil // they may not have been pushed
-	d.contents.Objects[objects.Graph(revision.Graph)] = c.decision.final.encoded
-	d.contents.Objects[objects.File(revision.Spec)] = c.decision.script.Text()
-	return d.Enter(&catalog.ApplyPipeline{Namespace: c.decision.namespace, Name: c.decision.name(), Revision: revision})
+	entry := &catalog.ApplyPipeline{Namespace: c.Namespace(), Name: c.Name(), Revision: c.decision.revision(c.decision.final), Desired: c.entry.Desired, From: c.decision.start}
+	if entry.Revision.Modules = nil; c.Undecided { // the modules may not have been pushed
+		entry.Desired = catalog.DesiredStopped // which requires no slots and no consent
+	}
+	d.contents.Objects[objects.Graph(entry.Revision.Graph)] = c.decision.final.encoded
+	d.contents.Objects[objects.File(entry.Revision.Spec)] = c.decision.script.Text()
+	return d.Enter(entry)
+}
+
+// Membership describes the other pipelines with which a backfill would switch.
+type Membership struct {
+	// NewViews contains the materialized views that the change set creates or rebuilds.
+	NewViews map[string]bool
+	// Feeds is set if another pipeline is built from its views before the switch.
+	Feeds bool
 }
 
 // Intent is what a change set asks of one pipeline.
@@ -67,10 +77,7 @@ type Intent struct {
 	// Follows is set if only the definitions that the pipeline uses have changed. Its topics then keep their records if possible,
 	// and it is not rebuilt unless it is running.
 	Follows bool
-	// NewViews contains the materialized views that the change set creates or rebuilds.
-	NewViews map[string]bool
-	// Feeds is set if another pipeline is built from its views before the switch.
-	Feeds bool
+	Membership
 	// Renames contains the new names of the tables and views that the change set renames.
 	Renames map[string]string
 	// Statement is set if a SQL statement defines the pipeline.
@@ -118,13 +125,10 @@ func (d *Draft) Plan(ctx context.Context, in *Intent) (*Change, error) {
 	if in.Statement == nil {
 		c.Losses = append(c.Losses, c.decision.skippedHistory()...)
 	}
-	if c.Views, err = pipelines.ViewsOf(c.decision.Graph); err != nil {
+	if err := c.listViews(); err != nil {
 		return nil, err
 	}
-	if c.Reads, err = pipelines.ViewReadsOf(c.decision.Graph); err != nil {
-		return nil, err
-	}
-	return c, d.checkPendingViews(ctx, d.Catalog(), c.decision, c.Reads)
+	return c, d.checkPendingViews(ctx, c)
 }
 
 func (d *Draft) compareIntent(ctx context.Context, in *Intent, r *weirv1.ApplyPipelineRequest) (*comparison, error) {
@@ -143,7 +147,7 @@ func (d *Draft) compareIntent(ctx context.Context, in *Intent, r *weirv1.ApplyPi
 			return nil, err
 		}
 	}
-	return d.planAndCompare(ctx, definition, planOptions{acceptsLoss: r.GetAllowDroppedState(), intent: in})
+	return d.planAndCompare(ctx, definition, planOptions{acceptsLoss: r.GetAllowDroppedState(), intent: in, member: &in.Membership})
 }
 
 // checkIdle rejects a change to a pipeline that a backfill or a migration is about to replace.
@@ -269,4 +273,33 @@ func (d *Draft) staleTopics(ctx context.Context, c *comparison) (losses []string
 		}
 	}
 	return losses, nil
+}
+
+// checkPendingViews rejects dependencies that a backfill in progress is going to break.
+func (d *Draft) checkPendingViews(ctx context.Context, c *Change) error {
+	state := d.Catalog()
+	for next := range state.HiddenPipelines() {
+		if next.Namespace != c.Namespace() || next.Succeeds == nil || len(c.Reads) == 0 {
+			continue
+		}
+		old, ok := state.Pipeline(next.Succeeds.UID)
+		if !ok {
+			continue
+		}
+		before, err := d.ViewsOfPipeline(ctx, old)
+		if err != nil {
+			return err
+		}
+		after, err := d.ViewsOfPipeline(ctx, next)
+		if err != nil {
+			return err
+		}
+		for _, r := range c.Reads {
+			if reason := r.BrokenBy(before, after); reason != "" {
+				return problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot change pipeline %s: when the backfill of pipeline %s completes, %s", c.Name(), old.Name, reason),
+					"retry after the backfill; weir pipeline status %s shows its progress", next.Name)
+			}
+		}
+	}
+	return nil
 }

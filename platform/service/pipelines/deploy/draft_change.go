@@ -31,7 +31,49 @@ type Change struct {
 	// Views and Reads are the materialized views that the new definition has and reads.
 	Views []pipelines.View
 	Reads []pipelines.ViewRead
+
+	// The remaining fields belong to a command.
+	entry catalog.ApplyPipeline
+	// Cascade accepts that a dependent which cannot follow keeps its previous definition.
+	Cascade bool
+	// Undecided is set for a diff. The change could be an update or a backfill, and cannot be committed.
+	Undecided bool
 }
+
+func (c *Change) listViews() (err error) {
+	if c.Views, err = pipelines.ViewsOf(c.decision.Graph); err == nil {
+		c.Reads, err = pipelines.ViewReadsOf(c.decision.Graph)
+	}
+	return err
+}
+
+// Namespace returns the namespace of the pipeline.
+func (c *Change) Namespace() string { return c.decision.namespace }
+
+// Name returns the name of the pipeline.
+func (c *Change) Name() string { return c.decision.name() }
+
+// existing returns the pipeline as it was when the change was decided, or nil.
+func (c *Change) existing() *catalog.Pipeline {
+	if b := c.decision.backfill; b != nil {
+		return b.old
+	}
+	return c.decision.old
+}
+
+// HasFunctions reports whether the new definition has stateful functions.
+func (c *Change) HasFunctions() bool { return c.decision.Messages != "" }
+
+// DiscardsState reports whether the change loses state that it does not recompute.
+func (c *Change) DiscardsState() bool {
+	d := c.decision
+	if d.backfill != nil {
+		return len(d.backfill.accepted) > 0
+	}
+	return d.acceptsLoss && d.savepoint == nil && slices.ContainsFunc(d.states, isDropped)
+}
+
+func isDropped(s *weirv1.StateChange) bool { return s.GetKind() == weirv1.StateChange_KIND_DROPPED }
 
 // Rebuilds reports whether a backfill replaces the pipeline.
 func (c *Change) Rebuilds() bool { return c.decision.backfill != nil }
@@ -47,7 +89,7 @@ func (c *Change) Warnings() []*weirv1.Problem { return pipelines.Problems(c.deci
 
 // CheckBuildable returns an error unless a new pipeline can run before the switch without any effect.
 func (c *Change) CheckBuildable() error {
-	if c.decision.Messages != "" {
+	if c.HasFunctions() {
 		return errors.New("it has stateful functions")
 	}
 	for _, o := range c.decision.Graph.Operators() {
@@ -80,7 +122,7 @@ func (c *Change) Details() (lines []string) {
 		return append(lines, "reads "+inputsOf(d.Graph))
 	}
 	lines = slices.Clone(d.changes.GetGraph())
-	if slices.ContainsFunc(d.states, func(s *weirv1.StateChange) bool { return s.GetKind() == weirv1.StateChange_KIND_DROPPED }) {
+	if slices.ContainsFunc(d.states, isDropped) {
 		return append(lines, "keeps the state that is not listed as a loss")
 	}
 	return append(lines, "keeps all of its state and offsets")
@@ -117,10 +159,15 @@ func (b *rebuild) describe(o outcome) string {
 // Prepare stores the objects of a change, and returns its command. The commands in before have to precede the change set. With
 // early, a new pipeline becomes a member. The caller holds Typing and Naming until the catalog refers to the objects.
 func (s *Service) Prepare(ctx context.Context, c *Change, early bool) (before []catalog.Command, _ *catalog.ApplyPipeline, err error) {
-	command := &catalog.ApplyPipeline{From: c.decision.start}
-	if early {
+	command := new(c.entry)
+	if command.From = c.decision.start; early {
 		command.Succeeds = &catalog.Succession{}
 	}
 	before, err = s.prepareCommand(ctx, c.decision, command)
 	return before, command, err
+}
+
+// CreateTopics creates the topics of a change whose preceding commands were rejected, or reports the cause.
+func (s *Service) CreateTopics(ctx context.Context, c *Change) error {
+	return s.makeTopics(ctx, c.decision.plan, true)
 }

@@ -170,7 +170,7 @@ func (s *Service) migrate(ctx context.Context, p *catalog.Pipeline, backfills bo
 		return err
 	}
 	wasHeld := migrate.Admit(d.oldGraph, catalog.PreviousFormat) != nil && p.Job.State != catalog.JobFinished // which may have failed it
-	if _, err = s.commit(ctx, decided, &catalog.ApplyPipeline{Migrates: true, Restarts: wasHeld}); err == nil {
+	if _, err = s.commit(ctx, decided, catalog.ApplyPipeline{Migrates: true, Restarts: wasHeld}, false); err == nil {
 		s.Options.Log.Info("migrated a pipeline of an earlier release", "pipeline", catalog.Key(p.Namespace, p.Name), "route", d.migration.Route)
 	}
 	return err
@@ -215,7 +215,7 @@ func (s *Service) migrateByBackfill(ctx context.Context, d *definition) error {
 	if err == nil {
 		author := auth.From(ctx)
 		author.ID = migrationAuthor
-		_, err = s.commit(auth.With(ctx, author), decided, &catalog.ApplyPipeline{})
+		_, err = s.commit(auth.With(ctx, author), decided, catalog.ApplyPipeline{}, false)
 	}
 	return err
 }

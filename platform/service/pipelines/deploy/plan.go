@@ -24,7 +24,8 @@ type planOptions struct {
 	canary      int           // the share of catalog.AllKeys that runs the new code; 0 means all
 	incomplete  []string      // the names of the results that a backfill computes from a part of their input
 	acceptsLoss bool          // the user accepts lost state and stale results
-	intent      *Intent       // nil unless the plan is part of a change set
+	intent      *Intent       // nil for a command, such as weir pipeline apply
+	member      *Membership   // nil if a backfill would switch alone
 }
 
 // plan is the result of the plan stage: a job graph that is adapted to the state that it continues from.

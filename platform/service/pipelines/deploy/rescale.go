@@ -57,7 +57,7 @@ func (s *Service) Rescale(ctx context.Context, r *weirv1.RescalePipelineRequest)
 	if r.GetForce() {
 		s.Options.Interrupt(result.UID)
 	}
-	if out.Pipeline, err = s.describeCommitted(result, "rescale", old.Name); err != nil {
+	if out.Pipeline, err = s.describeCommitted(result.UID, "rescale", old.Name); err != nil {
 		return nil, err
 	}
 	return out, nil

@@ -150,6 +150,9 @@ func (s *Service) define(ctx context.Context, in submission) (_ *definition, err
 	if !ok {
 		return d, nil
 	}
+	if old.Dropped {
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "pipeline %s was dropped, but has not been deleted yet", d.name()), "retry, or run weir pipeline delete %s", d.name())
+	}
 	if old.Hidden() {
 		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "the name %s is in use by the backfill of another pipeline", d.name()), "choose another pipeline name")
 	}

@@ -51,16 +51,15 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 		}
 		return nil, err
 	}
-	d.cascade = r.GetCascade()
-	result, err := s.commit(ctx, d, &catalog.ApplyPipeline{Again: to.Number()})
+	result, err := s.commit(ctx, d, catalog.ApplyPipeline{Again: to.Number()}, r.GetCascade())
 	if err != nil {
 		return nil, err
 	}
-	now, err := s.describeCommitted(result, "roll back", old.Name)
+	now, err := s.describeCommitted(result.UID, "roll back", old.Name)
 	if err != nil {
 		return nil, err
 	}
-	return &weirv1.RollbackPipelineResponse{Pipeline: now, Revision: to.Number(), Unchanged: result.Unchanged, Diff: d.changes, Warnings: pipelines.Problems(d.warnings)}, nil
+	return &weirv1.RollbackPipelineResponse{Pipeline: now, Revision: to.Number(), Unchanged: result.Unchanged, Diff: d.changes, Warnings: result.Warnings}, nil
 }
 
 // decideRollback prefers an update in place. It chooses a backfill by itself only if that loses nothing.

@@ -6,7 +6,7 @@
 //	plan     plan        the job graph, adapted to that state
 //	compare  comparison  what happens to each state and to each view and sink
 //	decide   decision    an update in place or a backfill, unless the request is rejected
-//	commit               the stored objects and the catalog entry
+//	commit               the stored objects and the catalog entry, in a change set with the dependents
 //
 // The files of a stage start with its name. A result contains that of the previous stage, and is not modified after it
 // was returned. To change an input, such as the state to discard, run the stages again. See ADR 133.
@@ -27,6 +27,7 @@ type Service struct {
 	status       *status.Service
 	letters      *deadletters.Service
 	completeness *completeness.Service
+	changeSets   ChangeSets
 }
 
 // New returns a service for the pipelines of base.

@@ -1,2 +1,0 @@
-import{Tt as e}from"./index-djPMyikb.js";var t=e();function n({rows:e}){return e.length===0?t.jsx(`span`,{className:`dim`,children:`no such row`}):t.jsx(`code`,{style:{whiteSpace:`pre-wrap`,overflowWrap:`anywhere`},children:e.join(`
-`)})}export{n as t};

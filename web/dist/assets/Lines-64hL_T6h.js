@@ -1,0 +1,1 @@
+import{Tt as e,y as t}from"./index-BAnB8h2-.js";var n=e();function r({lines:e,from:r=0}){return e.map((e,i)=>n.jsxs(`p`,{className:e.level,children:[n.jsx(`span`,{className:`dim`,children:t(e.time).slice(11)}),` `,n.jsx(`span`,{className:`held`,children:e.operator&&`${e.operator}/${e.task}`}),` `,e.text]},r+i))}export{r as t};

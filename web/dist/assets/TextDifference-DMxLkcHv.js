@@ -1,0 +1,1 @@
+import{Tt as e}from"./index-BAnB8h2-.js";var t=e(),n={added:`+ `,removed:`− `,same:`  `,skipped:`  `};function r({parts:e}){return t.jsx(`div`,{className:`card diff`,tabIndex:0,role:`region`,"aria-label":`Definition diff`,children:e.map((e,r)=>t.jsxs(`div`,{className:e.kind,children:[n[e.kind],e.text]},r))})}export{r as t};

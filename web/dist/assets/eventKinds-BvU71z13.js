@@ -1,1 +1,0 @@
-import{L as e}from"./index-djPMyikb.js";var t={[e.UNSPECIFIED]:[``,`rest`],[e.REVISION]:[`New revision`,`good`],[e.RESTART]:[`Restarted`,`hot`],[e.FAILED]:[`Failed`,`bad`],[e.WIDTH]:[`Rescaled`,`good`],[e.STOPPED]:[`Stopped`,`rest`],[e.RESUMED]:[`Resumed`,`good`],[e.FINISHED]:[`Finished`,`good`]};export{t};

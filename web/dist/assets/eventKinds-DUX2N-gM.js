@@ -1,0 +1,1 @@
+import{L as e}from"./index-BAnB8h2-.js";var t={[e.UNSPECIFIED]:[``,`rest`],[e.REVISION]:[`New revision`,`good`],[e.RESTART]:[`Restarted`,`hot`],[e.FAILED]:[`Failed`,`bad`],[e.WIDTH]:[`Rescaled`,`good`],[e.STOPPED]:[`Stopped`,`rest`],[e.RESUMED]:[`Resumed`,`good`],[e.FINISHED]:[`Finished`,`good`]};export{t};

@@ -1,0 +1,1 @@
+import{At as e,Et as t}from"./index-BAnB8h2-.js";var n=e(t(),1),r=`weir-draft`;function i(e){sessionStorage.setItem(r,e)}function a(){let[e]=n.useState(()=>sessionStorage.getItem(r)??``);return n.useEffect(()=>sessionStorage.removeItem(r),[]),e}export{a as n,i as t};

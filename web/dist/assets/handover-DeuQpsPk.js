@@ -1,1 +1,0 @@
-import{At as e,Et as t}from"./index-djPMyikb.js";var n=e(t(),1),r=`weir-draft`;function i(e){sessionStorage.setItem(r,e)}function a(){let[e]=n.useState(()=>sessionStorage.getItem(r)??``);return n.useEffect(()=>sessionStorage.removeItem(r),[]),e}export{a as n,i as t};

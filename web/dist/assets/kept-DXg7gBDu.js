@@ -1,0 +1,1 @@
+import{g as e,v as t}from"./index-BAnB8h2-.js";function n(n,r){return[n&&t(n),r&&e(r)].filter(Boolean).join(`, `)||`unlimited`}export{n as t};

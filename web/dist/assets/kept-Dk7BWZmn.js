@@ -1,1 +1,0 @@
-import{g as e,v as t}from"./index-djPMyikb.js";function n(n,r){return[n&&t(n),r&&e(r)].filter(Boolean).join(`, `)||`unlimited`}export{n as t};
