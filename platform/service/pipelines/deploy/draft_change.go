@@ -117,7 +117,9 @@ func (c *Change) Details() (lines []string) {
 		return append(lines, "reads the history of "+inputsOf(d.Graph))
 	case d.old == nil:
 		for _, r := range resultsOf(d.Graph) {
-			lines = append(lines, r.name+" is new")
+			if r.ID != planner.RepliesID && r.ID != planner.CommittedID { // the user has not declared them
+				lines = append(lines, r.name+" is new")
+			}
 		}
 		return append(lines, "reads "+inputsOf(d.Graph))
 	}
