@@ -16,6 +16,11 @@ func TestGuideRecoverADeployment(t *testing.T) {
 	newTutorial(t).follow("guides/recover-a-deployment.md")
 }
 
+func TestGuideSQLRecipes(t *testing.T) {
+	t.Parallel()
+	newTutorial(t).follow("sql/recipes.md")
+}
+
 func TestGuideBackfill(t *testing.T) {
 	t.Parallel()
 	newTutorial(t).follow("operate/backfill.md")

@@ -17,7 +17,7 @@ import (
 )
 
 // tutorialBlock matches a file that a page tells the reader to save, or a terminal session.
-var tutorialBlock = regexp.MustCompile("(?s)as `([\\w.]+)`:\n\n```\\w+\n(.*?)```|```console\n(.*?)```")
+var tutorialBlock = regexp.MustCompile("(?s)as\\s`([\\w.]+)`:\n\n```\\w+\n(.*?)```|```console\n(.*?)```")
 
 // tutorial follows a page of the manual as a reader would.
 type tutorial struct {
