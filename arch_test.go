@@ -27,7 +27,7 @@ var rules = map[string][]string{
 	"raftmeta":          {"raftmeta"},
 	"scheduler":         {"scheduler", "raftmeta/jobgraph", "raftmeta/catalog"},
 	"web":               {"web"},
-	"platform":          {"platform", "scheduler", "raftmeta", "wasmhost", "abi", "web", "sdk", "examples/06-nexmark"}, // which is texts
+	"platform":          {"platform", "scheduler", "raftmeta", "wasmhost", "abi", "web", "docs", "sdk", "examples/06-nexmark"}, // which is texts
 }
 
 // layers are the packages of platform, lowest first: a package imports only

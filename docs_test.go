@@ -144,12 +144,12 @@ func helpOf(t *testing.T, path []string) string {
 // heading of a group, before the flags.
 func subcommands(help string) []string {
 	_, list, found := strings.Cut(help, "\n  weir ")
-	if !found {
+	if !found || !strings.Contains(help, " [command]\n") {
 		return nil
 	}
 	list, _, _ = strings.Cut(list, "\nFlags:")
 	var names []string
-	for _, m := range regexp.MustCompile(`(?m)^  ([a-z]+) {2,}\S`).FindAllStringSubmatch(list, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +[A-Z]`).FindAllStringSubmatch(list, -1) {
 		if m[1] != "help" {
 			names = append(names, m[1])
 		}

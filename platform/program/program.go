@@ -11,6 +11,7 @@ import (
 	"syscall"
 	_ "time/tzdata" // for images and small systems without a time zone database
 
+	"github.com/weirstream/weir/docs"
 	connectors "github.com/weirstream/weir/platform/connectors/all"
 	"github.com/weirstream/weir/platform/connectors/heavy"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -38,7 +39,7 @@ func (p Program) Main() {
 		os.Exit(1)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := cli.Main(ctx, os.Args[1:], cli.Process(p.Build(), p.Local()))
+	code := cli.Main(ctx, os.Args[1:], cli.Process(p.Build(), p.Local(), docs.Manual))
 	stop()
 	os.Exit(code)
 }

@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -41,6 +42,8 @@ type Env struct {
 	Build Build
 	// Local runs what needs more than the API.
 	Local Local
+	// Manual contains the pages that weir docs shows.
+	Manual fs.FS
 }
 
 // Build is what `weir version` says of the client.
@@ -51,9 +54,10 @@ type Build struct {
 }
 
 // Process is the Env of this process.
-func Process(build Build, local Local) Env {
+func Process(build Build, local Local, manual fs.FS) Env {
 	return Env{
-		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv,
+		Manual: manual,
+		Stdin:  os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv,
 		InTerminal:  term.IsTerminal(int(os.Stdin.Fd())),
 		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 		ErrTerminal: term.IsTerminal(int(os.Stderr.Fd())),
@@ -164,6 +168,7 @@ default is ` + DefaultServer + `.`,
 	flags.BoolVarP(&a.quiet, "quiet", "q", false, "print only results and errors, without progress or confirmations")
 
 	root.AddGroup(
+		&cobra.Group{ID: groupStart, Title: "Get started:"},
 		&cobra.Group{ID: groupRun, Title: "Run:"},
 		&cobra.Group{ID: groupManage, Title: "Manage:"},
 		&cobra.Group{ID: groupLook, Title: "Inspect:"},
@@ -174,8 +179,9 @@ default is ` + DefaultServer + `.`,
 		id       string
 		commands []*cobra.Command
 	}{
-		{groupRun, []*cobra.Command{a.demoCommand(), a.serverCommand(), a.workerCommand(), a.clusterCommand(), a.devCommand(), a.runCommand(), a.testCommand(), a.sqlCommand(), a.initCommand(), a.runtimeCommand(), a.benchCommand()}},
-		{groupManage, []*cobra.Command{a.diffCommand(), a.applyCommand(), a.rollbackCommand(), a.changeSetCommand(), a.topicCommand(), a.moduleCommand(), a.pipelineCommand(), a.checkpointCommand(), a.savepointCommand(), a.backupCommand(), a.upgradeCommand(), a.stateCommand(), a.functionCommand(), a.statefunCommand(), a.deadLetterCommand(), a.namespaceCommand(), a.tokenCommand(), a.loginCommand(), a.logoutCommand(), a.secretCommand(), a.controllerCommand(), a.storeCommand(), a.kubernetesCommand(), a.connectorCommand()}},
+		{groupStart, []*cobra.Command{a.demoCommand(), a.serverCommand(), a.topicCommand(), a.sqlCommand(), a.initCommand(), a.devCommand(), a.testCommand(), a.diffCommand(), a.applyCommand(), a.docsCommand()}},
+		{groupRun, []*cobra.Command{a.workerCommand(), a.clusterCommand(), a.runCommand(), a.runtimeCommand(), a.benchCommand()}},
+		{groupManage, []*cobra.Command{a.rollbackCommand(), a.changeSetCommand(), a.moduleCommand(), a.pipelineCommand(), a.checkpointCommand(), a.savepointCommand(), a.backupCommand(), a.upgradeCommand(), a.stateCommand(), a.functionCommand(), a.statefunCommand(), a.deadLetterCommand(), a.namespaceCommand(), a.tokenCommand(), a.loginCommand(), a.logoutCommand(), a.secretCommand(), a.controllerCommand(), a.storeCommand(), a.kubernetesCommand(), a.connectorCommand()}},
 		{groupLook, []*cobra.Command{a.whyCommand(), a.debugCommand(), a.usageCommand(), a.auditCommand(), a.doctorCommand(), a.versionCommand()}},
 	} {
 		for _, c := range group.commands {
@@ -190,6 +196,7 @@ default is ` + DefaultServer + `.`,
 
 // Groups of commands in `weir help`.
 const (
+	groupStart  = "start"
 	groupRun    = "run"
 	groupManage = "manage"
 	groupLook   = "look"

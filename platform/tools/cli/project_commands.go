@@ -66,8 +66,8 @@ With --preview, the server also computes the rebuilt results, and the command sh
 stored rows that would change: a sample as text, and all of them with -o json. Changed
 modules are then pushed, but not deployed.
 
-The exit code is 4 if an object is refused, and 1 if the preview of a pipeline fails. With
---exit-code, it is 8 if there are changes.`,
+The exit code is 4 if an object is refused, and 1 if the preview of a pipeline fails.
+With --exit-code, it is 8 if there are changes.`,
 		Example: "  weir diff\n  weir diff ./billing --env production --exit-code\n  weir diff --preview\n  weir diff -o json",
 		Args:    atMostOne,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {

@@ -32,7 +32,7 @@ const (
 // TestMain runs weir sql in the processes that startShell starts, because the line editor uses the standard streams.
 func TestMain(m *testing.M) {
 	if os.Getenv(shellProcessVariable) != "" {
-		os.Exit(Main(context.Background(), []string{"sql"}, Process(Build{}, Local{})))
+		os.Exit(Main(context.Background(), []string{"sql"}, Process(Build{}, Local{}, nil)))
 	}
 	os.Exit(m.Run())
 }
