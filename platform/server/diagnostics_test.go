@@ -23,7 +23,7 @@ func TestDiagnosticsAnswerWhileTheBucketHangs(t *testing.T) {
 	bucket.Inject(func(s3test.Request) s3test.Fault { return s3test.Silent })
 	defer bucket.Inject(nil)
 	var commands sync.WaitGroup
-	for command, want := range map[string]string{"pipeline status counts": "did not answer", "why counts": "", "pipeline list": "counts", "doctor": "test write"} {
+	for command, want := range map[string]string{"pipeline status counts": "run weir doctor", "why counts": "", "pipeline list": "counts", "doctor": "test write"} {
 		commands.Go(func() {
 			if stdout, stderr, _ := weir(t, a.URL(), strings.Fields(command)...); stdout == "" || !strings.Contains(stdout+stderr, want) {
 				t.Errorf("weir %s does not report %q:\n%s%s", command, want, stdout, stderr)
