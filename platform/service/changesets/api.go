@@ -220,5 +220,9 @@ func (s *Service) List(_ context.Context, r *weirv1.ListChangeSetsRequest) (*wei
 
 // Cancel discards a change set that is building.
 func (s *Service) Cancel(ctx context.Context, r *weirv1.CancelChangeSetRequest) (*weirv1.CancelChangeSetResponse, error) {
-	return &weirv1.CancelChangeSetResponse{}, s.end(ctx, key{topics.Namespace(r.GetNamespace()), r.GetId()}, catalog.ChangeSetCanceled, "")
+	err := s.end(ctx, key{topics.Namespace(r.GetNamespace()), r.GetId()}, catalog.ChangeSetCanceled, "")
+	if errors.Is(err, catalog.ErrConflict) {
+		err = problem.Hint(err, "only a change set that is building can be canceled; to undo an applied one, roll it back")
+	}
+	return &weirv1.CancelChangeSetResponse{}, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/project"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -69,7 +70,7 @@ func (s *Service) apply(ctx context.Context, r *Request, admit func(*plan) error
 
 func (a *applying) run(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
-		if err := a.attempt(ctx, attempt > optimisticAttempts); !errors.Is(err, catalog.ErrStale) || attempt == maxAttempts {
+		if err := a.attempt(ctx, attempt > optimisticAttempts); !errors.Is(err, catalog.ErrStale) || errors.Is(err, deploy.ErrMoved) || attempt == maxAttempts {
 			return err
 		}
 	}

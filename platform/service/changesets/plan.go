@@ -78,8 +78,8 @@ func (s *Service) plan(ctx context.Context, r *Request) (*plan, error) {
 			Service: s, Request: r, before: before, draft: s.Deploy.NewDraft(before), forced: forced, feeders: feeders, joint: joint,
 			changed: map[catalog.Object]bool{}, blocked: map[catalog.Object]bool{}, newViews: map[string]bool{}, readsNew: map[*node]bool{},
 		}
-		if err := p.run(ctx); err != nil || r.command != nil && r.command.Undecided {
-			return p, err
+		if err := p.run(ctx); err != nil {
+			return nil, err
 		}
 		known := len(forced) + len(feeders)
 		joint = joint || p.requiresJointSwitch()

@@ -1,7 +1,6 @@
 package changesets
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +18,9 @@ import (
 
 // maxBatchBytes limits the views that are validated in one script, which also receives the definitions that they use.
 const maxBatchBytes = syntax.MaxTextBytes / 4
+
+// viewProbe turns a script of definitions into a query, whose planning validates them.
+const viewProbe = ";\nSHOW DATABASES"
 
 // tableChange returns the change that gives a catalog the node's definition.
 func (n *node) tableChange(state *catalog.State, namespace string) catalog.TableChange {
@@ -97,26 +99,6 @@ func (p *plan) planDefinitions(ctx context.Context, level []*node) error {
 	return p.planViews(ctx, views)
 }
 
-// hiddenTopic returns a topic that a stored view reads without a table, and whose name the change set gives to other rows. It
-// returns an empty string if there is none.
-func (p *plan) hiddenTopic(view *node) string {
-	for _, o := range view.uses {
-		name := nameOf(o)
-		if _, isTopic := p.before.Topic(p.Namespace, name); !isTopic || !p.changed[o] {
-			continue
-		}
-		hides := !slices.ContainsFunc(p.providers[o], func(n *node) bool {
-			declaresTopic := slices.Contains(frontend.ParseSQL(nil, n.definition.Statement).Resources(), catalog.ObjectOf(catalog.ObjectTopic, name))
-			return n.stored != nil || slices.Contains(n.before, o) || declaresTopic
-		})
-		_, recorded := cmp.Or(frontend.StoredView(view.stored.Statement), &syntax.CreateView{}).Option(syntax.ReadsPrefix + name) // then it has read a deleted view
-		if hides && !recorded && slices.Contains(frontend.ParseSQL(nil, view.stored.Statement).Uses(), o) {                       // and not only after a rename
-			return name
-		}
-	}
-	return ""
-}
-
 // isRewritten reports whether a dependent view refers to a renamed table.
 func (n *node) isRewritten() bool { return n.Dependent && n.stored.Statement != n.definition.Statement }
 
@@ -142,7 +124,7 @@ func (p *plan) planDefinition(ctx context.Context, n *node) error {
 
 // check validates a script that defines a node.
 func (p *plan) check(ctx context.Context, n *node, script *frontend.Script) (*sqlfile.ColumnRecords, error) {
-	probe := ";\nSHOW DATABASES"
+	probe := viewProbe
 	if n.GetKind() == frontend.KindTable {
 		probe = ";\nDESCRIBE `" + n.GetName() + "`" // the catalog has checked the name
 	}
@@ -166,42 +148,6 @@ func (p *plan) failDefinition(ctx context.Context, n *node, err error) error {
 		}
 	}
 	return p.fail(n, err)
-}
-
-// wasInvalid reports whether a stored view has errors that the change set has not caused.
-func (p *plan) wasInvalid(ctx context.Context, n *node) bool {
-	_, err := p.Queries.Check(ctx, p.Deploy.NewDraft(p.before), p.Namespace, frontend.ParseSQL(nil, n.stored.Statement+";\nSHOW DATABASES"))
-	return n.stored.View && errors.As(err, new(*pipelines.ProblemsError))
-}
-
-// planViews validates plain views, which are in dependency order. One script binds each view of a chain once, where separate
-// scripts would take quadratic time. It is divided only to find the views with errors.
-func (p *plan) planViews(ctx context.Context, views []*node) error {
-	views = slices.DeleteFunc(slices.Clone(views), func(n *node) bool { return !p.isAffected(n) && !n.isRewritten() })
-	if len(views) == 0 {
-		return nil
-	}
-	statements := make([]string, len(views))
-	for i, n := range views {
-		statements[i] = n.definition.Statement
-	}
-	records, err := p.check(ctx, views[0], frontend.ParseSQL(nil, strings.Join(statements, ";\n")))
-	switch half := len(views) / 2; {
-	case err != nil && half == 0:
-		return p.failDefinition(ctx, views[0], err)
-	case err != nil:
-		if err := p.planViews(ctx, views[:half]); err != nil {
-			return err
-		}
-		return p.planViews(ctx, views[half:])
-	}
-	for _, n := range views {
-		if v := frontend.StoredView(n.definition.Statement); v != nil && !n.Dependent && !slices.ContainsFunc(v.Options, syntax.Option.IsRecord) {
-			n.definition.Statement = v.WithReads(records.Views[n.GetName()]).String()
-		}
-		p.settleDefinition(n)
-	}
-	return p.enter(views)
 }
 
 func (p *plan) settleDefinition(n *node) {

@@ -87,7 +87,7 @@ func (p *plan) planPipeline(ctx context.Context, n *node) error {
 	if err != nil || misfit == "" {
 		return err
 	}
-	if p.removedUse(n.uses) != "" {
+	if removed := p.removedUse(n.uses); removed != "" && p.Renames[nameOf(removed)] == "" {
 		p.refuse(n, "", "%s", misfit)
 		return nil
 	}
@@ -184,7 +184,7 @@ func (p *plan) adoptChange(ctx context.Context, n *node, c *deploy.Change) error
 	switch {
 	case n.existing == nil:
 		p.settle(n, created)
-	case c.Rebuilds():
+	case c.Rebuilds() || c.Undecided: // a diff shows the most that can happen to the dependents
 		n.member = true
 		p.settle(n, rebuilt)
 	default:

@@ -1,9 +1,12 @@
 package changesets
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -47,15 +50,23 @@ func (p *plan) checkReaders(ctx context.Context) error {
 	after, reads, err := viewsAndReads(ctx, p.draft.Service.Service, p.Namespace)
 	for _, r := range reads {
 		n, changed := p.node(catalog.ObjectOf(catalog.ObjectPipeline, r.Reader.Name)), p.changed[catalog.ObjectOf(catalog.ObjectTable, r.View)]
-		at := slices.IndexFunc(after, func(v pipelines.View) bool { return v.Name == r.View })
+		isRead := func(v pipelines.View) bool { return v.Name == r.View }
+		at := slices.IndexFunc(after, isRead)
 		switch {
+		case n.change == nil && changed && at >= 0 && !slices.ContainsFunc(before, isRead) && r.Misfit(&after[at]) != "": // it has been failing already
+			n.Dependent = n.script == nil
+			n.Warnings = append(n.Warnings, &weirv1.Problem{
+				Message: fmt.Sprintf("pipeline %s cannot read the new view: %s", n.GetName(), r.Misfit(&after[at])),
+				Hint:    "apply its file again with --backfill, or repeat its statement with CREATE OR REPLACE",
+			})
+			p.settle(n, cmp.Or(n.GetOutcome(), unchanged))
 		case n.change == nil && changed:
 			if n.Dependent = n.script == nil; len(n.GetWarnings()) == 0 && r.BrokenBy(before, after) != "" { // it can be the backfill of another change
 				p.refuse(n, "", "%s", r.BrokenBy(before, after))
 			}
 		case n.change == nil || at < 0:
 		case r.Misfit(&after[at]) != "" && (changed || !containsRead(earlier, &r) && !p.fitsBackfill(ctx, &r, after[at].Pipeline)):
-			p.refuse(n, "declare the table as SHOW CREATE TABLE "+r.View+" shows it", "%s", r.Misfit(&after[at]))
+			p.refuse(n, "in the pipeline's file, declare the table as SHOW CREATE TABLE "+r.View+" shows it, or omit the declaration", "%s", r.Misfit(&after[at]))
 		case len(r.Feeds) > 0 && pipelines.DependentViews(reads, r.View)[r.View] && !pipelines.DependentViews(earlier, r.View)[r.View]:
 			p.refuse(n, "", "view %s would depend on itself", r.View)
 		}

@@ -46,7 +46,7 @@ func (s *Service) recordView(ctx context.Context, state *catalog.State, t *catal
 	if v == nil || slices.ContainsFunc(v.Options, syntax.Option.IsRecord) {
 		return nil
 	}
-	records, err := s.Queries.Check(ctx, s.Deploy.NewDraft(state), t.Namespace, frontend.ParseSQL(nil, t.Statement+";\nSHOW DATABASES"))
+	records, err := s.Queries.Check(ctx, s.Deploy.NewDraft(state), t.Namespace, frontend.ParseSQL(nil, t.Statement+viewProbe))
 	if err != nil || len(records.Views[t.Name]) == 0 {
 		return err
 	}

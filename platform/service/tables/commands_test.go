@@ -114,3 +114,40 @@ func TestAnAutomaticRollbackDoesNotRemoveAViewThatHasAReader(t *testing.T) {
 	u.await("SHOW PIPELINES LIKE 'p'", "failed")
 	u.wants("SHOW MATERIALIZED VIEWS", "ratio")
 }
+
+func TestAReaderDoesNotLoseItsHistoryByFollowing(t *testing.T) {
+	u, _ := withSales(t)
+	u.wants(soldTable, "created")
+	u.apply("lower.sql", "CREATE MATERIALIZED VIEW totals AS SELECT city, SUM(net) AS n FROM sales GROUP BY city")
+	u.await("SELECT SUM(n) AS n FROM totals", "n\n110\n")
+	u.apply("history.sql", "CREATE MATERIALIZED VIEW history AS SELECT op, city, n FROM TO_CHANGELOG(input => TABLE totals)")
+	u.await("SELECT COUNT(*) AS n FROM history", "n\n2\n")
+	u.contains(u.apply("lower.sql", "CREATE MATERIALIZED VIEW totals AS SELECT city, SUM(net * 1.5) AS n FROM sales GROUP BY city", "--backfill"),
+		"would break pipeline history", "only the latest version of each row")
+}
+
+func TestCommandsNameTheReadersThatTheyConcern(t *testing.T) {
+	u, _ := withSales(t, fewSlots)
+	dir := t.TempDir()
+	lower := func(columns string) string {
+		return "CREATE MATERIALIZED VIEW totals AS SELECT city, " + columns + " FROM sales GROUP BY city"
+	}
+	u.wants(soldTable, "created")
+	u.apply("lower.sql", lower("SUM(net) AS n, COUNT(*) AS k"))
+	u.wants("CREATE MATERIALIZED VIEW cities AS SELECT city FROM totals; CREATE MATERIALIZED VIEW joined AS SELECT city, n FROM totals JOIN cities USING (city)", "created materialized view joined")
+	u.await("SELECT SUM(n) AS n FROM joined", "n\n110\n")
+	decimal := lower("SUM(net * 1.5) AS n")
+	writeProject(t, dir, "lower.sql", decimal)
+	u.contains(u.weir("pipeline", "diff", dir+"/lower.sql"), "pipeline joined reads a changed view", "pipeline cities reads a changed view")
+
+	u.apply("joined-next.sql", "CREATE MATERIALIZED VIEW unrelated AS SELECT MAX(net) AS n FROM sales", "--stopped")
+	u.contains(u.apply("lower.sql", decimal, "--backfill"), "joined-next", "already exists")
+
+	u.contains(u.apply("lower.sql", tooWide+lower("SUM(net + 1) AS n"), "--backfill"), "backfilling")
+	u.wants("CREATE VIEW counts AS SELECT k FROM totals", "when the backfill of pipeline lower completes")
+	u.wants("CREATE VIEW sums AS SELECT n FROM totals", "created view sums")
+
+	u.weir("pipeline", "delete", "lower-next", "--yes")
+	u.weir("pipeline", "delete", "lower", "--yes")
+	u.contains(u.apply("lower.sql", decimal), "pipeline joined cannot read the new view")
+}

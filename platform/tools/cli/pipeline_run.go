@@ -75,10 +75,14 @@ func (a *app) stopWith(ctx context.Context, c *clients, name string, force bool)
 		return nil, err
 	}
 	defer s.Close()
+	isBackfill := r.Msg.GetPipeline().GetReplaces() != ""
 	for s.Receive() {
-		if status := s.Msg().GetStatus(); settled(status.GetPipeline().GetState()) {
+		if status := s.Msg().GetStatus(); settled(status.GetPipeline().GetState()) && (status.GetPipeline().GetName() == name || isBackfill) {
 			return status, nil
 		}
+	}
+	if connect.CodeOf(s.Err()) == connect.CodeNotFound && !isBackfill { // a backfill may have taken over the name
+		return a.stopWith(ctx, c, name, force)
 	}
 	return nil, s.Err()
 }

@@ -2,11 +2,13 @@ package backfill
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/weirstream/weir/platform/engine/operator/changelog/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/service/pipelines/sourcebound"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -60,6 +62,9 @@ func (s *Service) lastManifest(ctx context.Context, p *catalog.Pipeline) (*snaps
 		return &snapshot.Manifest{}, nil
 	}
 	m, err := snapshot.ReadManifest(ctx, s.Options.Blobs, s.Options.ManifestName(p.UID, *last), snapshot.Digest(last.Manifest))
+	if errors.Is(err, blob.ErrNotFound) && !s.Lost(p, err) { // later checkpoints have replaced it
+		err = fmt.Errorf("%w: %w", err, catalog.ErrStale)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read checkpoint %d of pipeline %s: %w", last.ID, p.Name, err)
 	}

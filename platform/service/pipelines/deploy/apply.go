@@ -131,12 +131,7 @@ func (s *Service) Apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 // applyScript is Apply for a request whose file parseAndPush has parsed.
 func (s *Service) applyScript(ctx context.Context, r *weirv1.ApplyPipelineRequest, script *frontend.Script) (*weirv1.ApplyPipelineResponse, error) {
 	ctx = WithModuleVersions(ctx, r.GetModuleVersions())
-	for {
-		out, err := s.apply(ctx, r, script)
-		if !errors.Is(err, errMoved) {
-			return out, err
-		}
-	}
+	return replanned(func() (*weirv1.ApplyPipelineResponse, error) { return s.apply(ctx, r, script) })
 }
 
 func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest, script *frontend.Script) (*weirv1.ApplyPipelineResponse, error) {

@@ -31,8 +31,20 @@ type Committed struct {
 // SetChangeSets must be called before the service is used. Change sets depend on this service to plan each pipeline.
 func (s *Service) SetChangeSets(c ChangeSets) { s.changeSets = c }
 
-// errMoved reports that a file has to be planned again, because its pipeline or a definition that it uses has changed.
-var errMoved = errors.New("was changed concurrently")
+// ErrMoved reports that a file has to be planned again, because its pipeline or a definition that it uses has changed.
+var ErrMoved = problem.Refuse(catalog.ErrStale, "the pipeline or one of its definitions was changed concurrently; retry")
+
+// maxCommandAttempts limits how often concurrent changes can make a command start over.
+const maxCommandAttempts = 20
+
+// replanned repeats a command while it fails because of a concurrent change.
+func replanned[T any](command func() (T, error)) (T, error) {
+	for attempt := 1; ; attempt++ {
+		if out, err := command(); attempt == maxCommandAttempts || !errors.Is(err, catalog.ErrStale) {
+			return out, err
+		}
+	}
+}
 
 // commit applies the decision of a command in a change set. entry contains what the request asks for.
 func (s *Service) commit(ctx context.Context, d *decision, entry catalog.ApplyPipeline, cascade bool) (Committed, error) {
@@ -41,19 +53,21 @@ func (s *Service) commit(ctx context.Context, d *decision, entry catalog.ApplyPi
 		return Committed{}, err
 	}
 	out, err := s.changeSets.Commit(ctx, c)
-	if _, exists := s.Catalog().PipelineNamed(d.namespace, d.name()); d.old == nil && exists && errors.Is(err, catalog.ErrExists) {
-		return out, errMoved
+	if _, exists := s.Catalog().PipelineNamed(d.namespace, d.name()); c.existing() == nil && exists && errors.Is(err, catalog.ErrExists) {
+		return out, ErrMoved
 	}
 	if d.backfill == nil {
 		err = s.moved(d.old, err)
 	}
 	for _, o := range out.Dependents {
-		if o.GetOutcome() == weirv1.ObjectChange_OUTCOME_REBUILT {
+		if o.GetOutcome() == weirv1.ObjectChange_OUTCOME_UPDATED {
+			d.changes.Graph = append(d.changes.Graph, "~ "+followingText(o))
+		} else if o.GetOutcome() == weirv1.ObjectChange_OUTCOME_REBUILT {
 			out.Warnings = append(out.Warnings, &weirv1.Problem{Message: followingText(o)})
 		}
 		out.Warnings = append(out.Warnings, o.GetWarnings()...)
 	}
-	d.changes.Graph, out.Warnings = append(d.changes.Graph, dependentLines(out.Dependents)...), append(pipelines.Problems(d.warnings), out.Warnings...)
+	out.Warnings = append(pipelines.Problems(d.warnings), out.Warnings...)
 	return out, err
 }
 
@@ -63,7 +77,7 @@ func (s *Service) moved(old *catalog.Pipeline, err error) error {
 		return err
 	}
 	if now, ok := s.Catalog().Pipeline(old.UID); ok && now.Current.Number != old.Current.Number && (now.Current.Covers(old.Current.Number) || isMigrationOf(s.Catalog(), now, old)) {
-		return errMoved
+		return ErrMoved
 	}
 	return err
 }
@@ -75,12 +89,12 @@ func (d *Draft) Revalidate(ctx context.Context, c *Change) error {
 	switch old := c.existing(); {
 	case p.submission.outdated(state, p.namespace, p.script.Copies()), old == nil && now != nil,
 		p.submission.catalog != nil && d.ResourcesDeletedSince(p.submission.catalog, p.namespace):
-		return errMoved
+		return ErrMoved
 	case old == nil:
 	case now == nil:
 		return problem.Refuse(catalog.ErrNotFound, "cannot change pipeline %s: it was deleted concurrently", old.Name)
 	case now.UID != old.UID:
-		return errMoved
+		return ErrMoved
 	case !c.Rebuilds() && now.Current.Number != old.Current.Number:
 		return problem.Refuse(catalog.ErrConflict, "cannot change pipeline %s: it is at revision %d, but the change is based on revision %d; review the diff again",
 			old.Name, now.Current.Number, old.Current.Number)
@@ -122,6 +136,9 @@ func dependentLines(dependents []*weirv1.ObjectChange) (lines []string) {
 	for _, o := range dependents {
 		switch o.GetOutcome() {
 		case weirv1.ObjectChange_OUTCOME_UNCHANGED:
+			for _, w := range o.GetWarnings() {
+				lines = append(lines, "~ "+w.GetMessage())
+			}
 		case weirv1.ObjectChange_OUTCOME_REFUSED:
 			lines = append(lines, fmt.Sprintf("~ the change would break %s %s (%s)", o.GetKind(), o.GetName(), o.GetProblems()[0].GetMessage()))
 		default:

@@ -72,7 +72,7 @@ func (r *result) dependencies() (found []string) {
 	} else {
 		found = r.stateDependencies()
 	}
-	for _, id := range r.versionedCDC() {
+	for _, id := range r.versionedSnapshots() {
 		found = append(found, "earlier versions of the rows of source "+id)
 	}
 	if !r.encoding.retracts {

@@ -150,10 +150,10 @@ func (r *result) storesOutputOf(o *jobgraph.Operator) bool {
 	})
 }
 
-// versionedCDC returns the ID of each CDC source among the versioned ones.
-func (r *result) versionedCDC() (ids []string) {
+// versionedSnapshots returns the ID of each versioned source that is read again from a snapshot: a CDC table or a view.
+func (r *result) versionedSnapshots() (ids []string) {
 	for _, o := range r.versioned {
-		if sourcebound.IsCDC(o) {
+		if sourcebound.StartsWithSnapshot(o) {
 			ids = append(ids, o.ID)
 		}
 	}

@@ -16,9 +16,9 @@ import (
 // lostVersions returns an *obstacle if an existing result depends on row versions that a new snapshot does not contain.
 func lostVersions(all []outcome) error {
 	for _, o := range all {
-		if o.previous != nil && len(o.previous.versionedCDC()) > 0 && len(o.versionedCDC()) > 0 {
+		if o.previous != nil && len(o.previous.versionedSnapshots()) > 0 && len(o.versionedSnapshots()) > 0 {
 			return &obstacle{
-				fmt.Sprintf("%s reads source %s in a temporal join or TO_CHANGELOG, and a new snapshot contains only the latest version of each row", o.name, o.versionedCDC()[0]),
+				fmt.Sprintf("%s reads source %s in a temporal join or TO_CHANGELOG, and a new snapshot contains only the latest version of each row", o.name, o.versionedSnapshots()[0]),
 				"put new queries in a separate pipeline, add --backfill and --allow-dropped-state to recompute the result from the latest versions, " +
 					"or add only --allow-dropped-state to apply the change to new input",
 			}

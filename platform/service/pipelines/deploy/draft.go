@@ -56,6 +56,23 @@ func (d *Draft) Add(c *Change) error {
 	return d.Enter(entry)
 }
 
+// AfterBackfills returns a copy of the draft in which the backfills of a namespace have taken over, and the names of their
+// pipelines. The members of change sets are omitted.
+func (d *Draft) AfterBackfills(namespace string) (future *Draft, names []string) {
+	future = d.NewDraft(d.Catalog())
+	future.contents.Objects = d.contents.Objects
+	for next := range d.Catalog().HiddenPipelines() {
+		if next.Namespace != namespace || next.Succeeds == nil || next.Succeeds.ChangeSet != 0 {
+			continue
+		}
+		old, ok := d.Catalog().Pipeline(next.Succeeds.UID)
+		if ok && future.Enter(&catalog.ApplyPipeline{Namespace: namespace, Name: old.Name, Revision: next.Current, Desired: catalog.DesiredStopped}) == nil {
+			names = append(names, old.Name)
+		}
+	}
+	return future, names
+}
+
 // Membership describes the other pipelines with which a backfill would switch.
 type Membership struct {
 	// NewViews contains the materialized views that the change set creates or rebuilds.
@@ -116,7 +133,7 @@ func (d *Draft) Plan(ctx context.Context, in *Intent) (*Change, error) {
 	case err != nil:
 		return nil, err
 	case in.Follows && c.Rebuilds() && !pipelines.Runs(first.old) && first.old.Job.State != catalog.JobFinished:
-		return nil, problem.Refuse(pipelines.ErrRefused, "its results would have to be rebuilt, but it is %s", first.old.Shown())
+		return nil, problem.Refuse(pipelines.ErrRefused, "its results would have to be rebuilt, but it is %s, so resume it first", first.old.Shown())
 	}
 	if in.Statement == nil {
 		c.Losses = append(c.Losses, c.decision.skippedHistory()...)

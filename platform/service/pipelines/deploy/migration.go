@@ -126,7 +126,7 @@ func (m *migration) attempt(ctx context.Context, uid string) time.Time {
 	}
 	if err == nil {
 		return time.Time{}
-	} else if errors.Is(err, errMoved) {
+	} else if errors.Is(err, catalog.ErrStale) {
 		return time.Now()
 	}
 	m.Options.Log.Warn("cannot migrate a pipeline of an earlier release", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
@@ -220,7 +220,7 @@ func (s *Service) migrateByBackfill(ctx context.Context, d *definition) error {
 	return err
 }
 
-// migrateFirst migrates the pipeline that a request changes, so that an unchanged file remains unchanged. It returns errMoved
+// migrateFirst migrates the pipeline that a request changes, so that an unchanged file remains unchanged. It returns ErrMoved
 // if the request has to be planned again.
 func (s *Service) migrateFirst(ctx context.Context, d *definition) error {
 	if d.old == nil || d.savepoint != nil || !migrate.IsFormer(d.oldGraph) {
@@ -232,7 +232,7 @@ func (s *Service) migrateFirst(ctx context.Context, d *definition) error {
 	// If that fails, the request continues from the stored graph and reports any remaining cause.
 	_ = s.migrate(ctx, d.old, false)
 	if now, ok := s.Catalog().Pipeline(d.old.UID); ok && now.Current.Graph != d.old.Current.Graph {
-		return errMoved
+		return ErrMoved
 	}
 	return nil
 }

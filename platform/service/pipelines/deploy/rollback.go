@@ -16,12 +16,7 @@ import (
 // Rollback applies an earlier revision with its original modules. State is carried over as in an
 // apply, and results that would not equal their query are backfilled.
 func (s *Service) Rollback(ctx context.Context, r *weirv1.RollbackPipelineRequest) (*weirv1.RollbackPipelineResponse, error) {
-	for {
-		out, err := s.rollback(ctx, r)
-		if !errors.Is(err, errMoved) {
-			return out, err
-		}
-	}
+	return replanned(func() (*weirv1.RollbackPipelineResponse, error) { return s.rollback(ctx, r) })
 }
 
 func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineRequest) (*weirv1.RollbackPipelineResponse, error) {
