@@ -2,8 +2,6 @@ package changesets
 
 import (
 	"context"
-	"fmt"
-	"slices"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -37,32 +35,22 @@ func (s *Service) Preview(ctx context.Context, r *weirv1.PreviewChangeSetRequest
 	return send(&weirv1.PreviewChangeSetResponse{Objects: p.objects()})
 }
 
-// preview adds a report to each pipeline that is built before the switch, or that receives the differences of such a pipeline's views.
+// preview adds a report to each pipeline that is built before the switch, or that receives the differences of such a pipeline.
 func (p *plan) preview(ctx context.Context, rows func([]*weirv1.PreviewRow) error) error {
+	affected, err := p.affectedByRebuilds(ctx)
+	if err != nil {
+		return err
+	}
 	var nodes []*node
 	var steps []deploy.PreviewStep
 	var empty []string
 	for _, t := range p.newTopics {
 		empty = append(empty, catalog.Key(t.GetNamespace(), t.GetName()))
 	}
-	differs := map[catalog.Object]bool{}
-	for _, n := range slices.Concat(p.order...) {
-		uses := slices.ContainsFunc(n.uses, func(o catalog.Object) bool { return differs[o] })
-		if !n.member && (!uses || n.GetOutcome() == dropped || n.isPipeline() && n.existing == nil) {
-			continue
-		}
-		for _, o := range n.provides() {
-			differs[o] = true
-		}
-		if !n.isPipeline() {
-			continue
-		}
-		plan, err := p.recomputation(ctx, n)
-		if err != nil {
-			return fmt.Errorf("preview pipeline %s: %w", n.GetName(), err)
-		}
-		if len(n.after)+len(plan.Rewritten)+len(pipelines.FunctionTypes(plan.Graph)) > 0 {
-			nodes, steps = append(nodes, n), append(steps, deploy.PreviewStep{Name: n.GetName(), Pipeline: n.existing, Plan: plan, Empty: empty, Rows: rows})
+	for _, n := range affected.order {
+		if plan := affected.plans[n]; len(n.after)+len(plan.Rewritten)+len(pipelines.FunctionTypes(plan.Graph)) > 0 {
+			nodes = append(nodes, n)
+			steps = append(steps, deploy.PreviewStep{Name: n.GetName(), Pipeline: n.existing, Plan: plan, Empty: empty, Topics: affected.topics[n], Rows: rows})
 		}
 	}
 	if len(steps) == 0 {
@@ -72,12 +60,13 @@ func (p *plan) preview(ctx context.Context, rows func([]*weirv1.PreviewRow) erro
 	if err != nil {
 		return err
 	}
-	unknown := unknownInputs{}
+	unknown, passed := unknownInputs{}, map[*node][]string{}
 	for i, report := range reports {
+		passed[nodes[i]] = steps[i].Topics
 		p.setPreview(nodes[i], report)
 		unknown.addOutputs(nodes[i], steps[i].Plan)
 	}
-	return p.previewReaders(ctx, unknown)
+	return p.previewReaders(ctx, unknown, passed)
 }
 
 func (p *plan) setPreview(n *node, report *weirv1.ShadowRun) {

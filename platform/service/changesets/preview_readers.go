@@ -39,11 +39,12 @@ func (u unknownInputs) addAll(n *node, topics []string) {
 	}
 }
 
-// firstOf describes an unknown input of a pipeline. It returns an empty string if there is none.
-func (u unknownInputs) firstOf(uses *pipelines.Uses) string {
+// firstOf describes an unknown input of a pipeline. It returns an empty string if there is none. The pipeline has
+// received the rows of the passed topics.
+func (u unknownInputs) firstOf(uses *pipelines.Uses, passed []string) string {
 	for _, key := range uses.Reads {
-		if _, topic, _ := strings.Cut(key, "/"); u[catalog.ObjectOf(catalog.ObjectTopic, key)] {
-			return "it reads topic " + topic + ", whose changes a preview does not pass on"
+		if _, topic, _ := strings.Cut(key, "/"); u[catalog.ObjectOf(catalog.ObjectTopic, key)] && !slices.Contains(passed, key) {
+			return "it reads topic " + topic + ", whose changes this preview cannot pass on"
 		}
 	}
 	for i := range uses.ViewReads {
@@ -60,7 +61,7 @@ func hasResult(report *weirv1.ShadowRun) bool {
 
 // previewReaders reports the direct and indirect readers of unknown inputs as not previewed. A reader that has a result keeps its
 // rows, which omit the changes of that input. Topics do not order the nodes and can form cycles, so it repeats until no reader is left.
-func (p *plan) previewReaders(ctx context.Context, unknown unknownInputs) error {
+func (p *plan) previewReaders(ctx context.Context, unknown unknownInputs, passed map[*node][]string) error {
 	if len(unknown) == 0 {
 		return nil
 	}
@@ -78,7 +79,7 @@ func (p *plan) previewReaders(ctx context.Context, unknown unknownInputs) error 
 	for before := 0; before != len(remaining); {
 		before = len(remaining)
 		remaining = slices.DeleteFunc(remaining, func(n *node) bool {
-			cause := unknown.firstOf(uses[n])
+			cause := unknown.firstOf(uses[n], passed[n])
 			if cause == "" {
 				return false
 			}

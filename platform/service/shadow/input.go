@@ -45,7 +45,7 @@ func (p *replay) read(job runtime.Job, from map[string][]snapshot.Item, until *c
 		}
 	}()
 	for _, o := range p.graph.Operators() {
-		if o.Kind != source.Kind || p.ended[o.ID] || isRecorded(o) && !p.inHistory || p.views != nil && viewOf(o) != "" {
+		if o.Kind != source.Kind || p.ended[o.ID] || isRecorded(o) && !p.inHistory || p.views != nil && p.run.isFed(o) {
 			continue
 		}
 		if slices.Contains(p.run.Empty, pipelines.OwnTopic(o)) {

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/service/spool"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -39,12 +40,14 @@ type output struct {
 	// destination identifies the connector and options of a sink.
 	destination string
 	view        string // the name of a view
-	schema      *schema.Schema
+	// feed is the name under which later steps of a preview read the rows: that of a view, or the topicFeed of a topic.
+	feed   string
+	schema *schema.Schema
 
 	// whole is set if the output contains all rows of its result, including those from before the fork. stored is set if the
 	// earlier rows come from a savepoint instead of a replay.
 	whole, stored bool
-	// format is set if another pipeline of a preview reads the view. Each row then ends with its packed form, in base64.
+	// format is set if another pipeline of a preview reads the feed. Each row then ends with its packed form, in base64.
 	format *packed.Format
 
 	// changes receives the rows during the replay, and fold moves their net effect to rows.
@@ -103,7 +106,9 @@ func outputsOf(g *jobgraph.Graph) outputs {
 		out.columns, out.destination = rows.Names(), lineage.Fingerprint(lineage.ConnectorOf(o))
 		out.key, out.upsert = declaredKey(o, rows)
 		if c := physical.As[view.Config](o); c != nil {
-			out.view, out.schema = c.Name, rows
+			out.view, out.feed, out.schema = c.Name, c.Name, rows
+		} else if topic := pipelines.OwnTopic(o); topic != "" {
+			out.feed, out.schema = topicFeed(topic), rows
 		}
 		for _, upstream := range traced.Upstream(o.ID)[1:] {
 			if len(out.key) == 0 && len(upstream.Key) > 0 && containsAll(out.columns, upstream.Key[0]) {
@@ -148,7 +153,7 @@ func (r *execution) openOutputs(g *jobgraph.Graph) outputs {
 
 func (r *execution) open(name string, o *output) {
 	o.open(r.SpillContext())
-	if o.whole = r.Plan.Backfill && (o.view != "" || slices.Contains(r.Plan.Rewritten, name)); r.readViews[o.view] {
+	if o.whole = r.Plan.Backfill && (o.view != "" || slices.Contains(r.Plan.Rewritten, name)); r.readViews[o.feed] {
 		o.format = packed.New(o.schema)
 	}
 }

@@ -61,7 +61,7 @@ func (s *Service) planPreview(ctx context.Context, id, namespace string, steps [
 	}
 	f := &forking{service: s, job: job, views: views, forks: map[string]*catalog.Savepoint{}, failures: map[string]error{}}
 	for _, step := range steps {
-		next := &Job{ID: id, Fork: &catalog.Savepoint{Namespace: namespace, Pipeline: step.Name, Created: service.Now()}, Plan: step.Plan, Empty: step.Empty, Final: true, AllRows: step.Rows != nil}
+		next := &Job{ID: id, Fork: &catalog.Savepoint{Namespace: namespace, Pipeline: step.Name, Created: service.Now()}, Plan: step.Plan, Empty: step.Empty, Topics: step.Topics, Final: true, AllRows: step.Rows != nil}
 		next.UID = cluster.QueryUID + id + "." + namespace // subjects the connectors of a new pipeline to the allowlists of the namespace
 		err := checkRecomputable(step.Plan.Graph, true)
 		if err == nil {

@@ -15,11 +15,11 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// previewing executes the steps of a preview. A step that reads the view of an earlier one receives that view's deployed rows in its
+// previewing executes the steps of a preview. A step that reads a view or a topic of an earlier one receives the deployed rows in its
 // deployed version, and the new rows in its new version.
 type previewing struct {
 	readViews map[string]bool
-	// before and after contain the views of the earlier steps. An entry is nil if its step has not computed it.
+	// before and after contain the feeds of the earlier steps. An entry is nil if its step has not computed it.
 	before, after map[string]*output
 }
 
@@ -65,6 +65,9 @@ func (p *previewing) load(r *execution) (err error) {
 			p.readViews[name] = true
 		}
 	}
+	for _, topic := range r.Topics {
+		p.readViews[topicFeed(topic)] = true
+	}
 	return nil
 }
 
@@ -75,13 +78,16 @@ func (p *previewing) execute(r *execution, step int, send workerjob.Send) *weirv
 		return r.Report
 	}
 	report := &weirv1.ShadowRun{Revision: r.Fork.Revision, Notes: slices.Concat(r.Plan.Notes, r.externalReads())}
-	if slices.ContainsFunc(recordedSources(r.Plan.Graph), func(o *jobgraph.Operator) bool {
+	if len(r.Topics) > 0 || slices.ContainsFunc(recordedSources(r.Plan.Graph), func(o *jobgraph.Operator) bool {
 		_, changes := p.after[viewOf(o)]
 		return changes || viewOf(o) != "" && recordedCounterpart(r.fork.graph, o) == ""
 	}) {
 		r.oldViews, r.newViews = r.rowsIn(p.before), r.rowsIn(p.after)
 	}
-	err := r.compare(report)
+	err := r.checkFeeds()
+	if err == nil {
+		err = r.compare(report)
+	}
 	if p.publish(r, err == nil); err == nil && r.AllRows {
 		err = r.sendRows(step, send)
 	}
@@ -89,6 +95,14 @@ func (p *previewing) execute(r *execution, step int, send workerjob.Send) *weirv
 		return reportOfStep(err, r.worker.Redact)
 	}
 	return report
+}
+
+// checkFeeds rejects a step whose results depend on the changes of its inputs, of which it would receive only the final rows.
+func (r *execution) checkFeeds() error {
+	if r.newViews != nil && r.Plan.DependsOnVersions(r.isFed) {
+		return obstacleError{errors.New("its results depend on the earlier versions of the rows of its inputs")}
+	}
+	return nil
 }
 
 // reportOfStep returns the report of a step that has no result.
@@ -111,16 +125,16 @@ func (r *execution) externalReads() (notes []string) {
 
 func (p *previewing) publish(r *execution, computed bool) {
 	for name, o := range outputsOf(r.Plan.Graph) {
-		if o.view == "" {
+		if o.feed == "" {
 			continue
 		}
-		if p.after[o.view] = nil; computed {
-			p.after[o.view] = r.shadow[name]
+		if p.after[o.feed] = nil; computed {
+			p.after[o.feed] = r.shadow[name]
 		}
 	}
 	for _, o := range r.production {
-		if o.view != "" && computed {
-			p.before[o.view] = o
+		if o.feed != "" && o.whole && computed {
+			p.before[o.feed] = o
 		}
 	}
 }
@@ -132,7 +146,7 @@ func (r *execution) rowsIn(computed map[string]*output) viewRows {
 		case o != nil:
 			return o.batches(r.Context, give)
 		case isComputed || r.Views[name] == nil:
-			return obstacleError{fmt.Errorf("it reads view %s, which is not previewed", name)}
+			return obstacleError{fmt.Errorf("it reads %s, which is not previewed", feedTitle(name))}
 		}
 		c, err := loadCut(r.Context, r.worker.Blobs, r.Views[name])
 		if err != nil {

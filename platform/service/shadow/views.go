@@ -4,14 +4,20 @@ import (
 	"context"
 	"encoding/base64"
 	"fmt"
+	"path"
+	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/connectors/viewsource"
 	"github.com/weirstream/weir/platform/engine/operator/changelog/view"
+	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/physical"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/timeprecision"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -29,10 +35,26 @@ func viewOf(o *jobgraph.Operator) (name string) {
 	return name
 }
 
-// mirror is the operator that emits the rows of a view source.
+// topicFeed returns the name of a topic among the views that a preview passes on. No view has such a name.
+func topicFeed(key string) string { return separator + key }
+
+func feedTitle(name string) string {
+	if key, isTopic := strings.CutPrefix(name, separator); isTopic {
+		return "topic " + path.Base(key)
+	}
+	return "view " + name
+}
+
+// isFed reports whether a source is replaced if the replay has views.
+func (r *execution) isFed(o *jobgraph.Operator) bool {
+	return viewOf(o) != "" || o.Kind == source.Kind && slices.Contains(r.Topics, pipelines.OwnTopic(o))
+}
+
+// mirror is the operator that emits the rows of a view source, or a source whose topic is passed on.
 type mirror struct {
-	id, view string
-	columns  *schema.Schema
+	id, view   string
+	columns    *schema.Schema
+	precisions []timeprecision.Limit
 }
 
 // detachMirrors turns the mirrors of the graph into sources, if the replay supplies their rows.
@@ -44,7 +66,9 @@ func (p *replay) detachMirrors() (mirrors []mirror) {
 		if n.Kind == view.MirrorKind {
 			_, o, _ := p.graph.Operator(n.Stored.ID)
 			o.Inputs, o.Upstream = nil, nil
-			mirrors = append(mirrors, mirror{o.ID, viewOf(n.Producers[0].Node.Stored), n.Output(0).Schema})
+			mirrors = append(mirrors, mirror{o.ID, viewOf(n.Producers[0].Node.Stored), n.Output(0).Schema, nil})
+		} else if c := physical.As[source.Config](n.Stored); c != nil && viewOf(n.Stored) == "" && p.run.isFed(n.Stored) {
+			mirrors = append(mirrors, mirror{n.Stored.ID, topicFeed(pipelines.OwnTopic(n.Stored)), n.Output(0).Schema, c.Precisions})
 		}
 	}
 	return mirrors
@@ -70,16 +94,23 @@ func (p *replay) feedView(m mirror, b *batch.Batch) error {
 		f := &m.columns.Fields[n]
 		at := b.Schema.Index(f.Name)
 		if at < 0 || !view.SameValues(&b.Schema.Fields[at].Type, &f.Type) {
-			return fmt.Errorf("view %s has no column %s of type %s", m.view, f.Name, f.Type)
+			return obstacleError{fmt.Errorf("%s has no column %s of type %s", feedTitle(m.view), f.Name, f.Type)}
 		}
 		for i := range b.Len() {
+			if !f.Type.Nullable && b.Columns[at].Null(b.Row(i)) {
+				return obstacleError{fmt.Errorf("column %s of %s contains NULL, which the table rejects", f.Name, feedTitle(m.view))}
+			}
 			out.Column(n).AppendFrom(&b.Columns[at], b.Row(i))
 		}
 	}
 	for range b.Len() {
 		out.EndChange(p.clock.Load(), batch.Insert)
 	}
-	return p.direct.Emit(m.id, 0, out.Finish("", 0))
+	times, err := timeprecision.New(m.precisions, m.columns)
+	if err != nil {
+		return err
+	}
+	return p.direct.Emit(m.id, 0, times.Truncate(out.Finish("", 0)))
 }
 
 // batches passes the folded rows of a view with a format to give, which takes ownership of each batch.

@@ -43,6 +43,8 @@ type Job struct {
 	Views map[string]*catalog.Savepoint
 	// Empty contains the keys of the topics that do not exist yet.
 	Empty []string
+	// Topics contains the keys of the topics whose rows a step receives from earlier ones.
+	Topics []string
 	// AllRows makes a step send its differing rows.
 	AllRows bool
 }
@@ -78,7 +80,7 @@ type execution struct {
 	differing          []outputPair
 
 	// The other fields are set only in a preview.
-	readViews map[string]bool // the views that any step reads
+	readViews map[string]bool // the feeds that any step reads; see output.feed
 	// oldViews and newViews replace the view sources of each version, unless the fork contains their rows.
 	oldViews, newViews viewRows
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/testseed"
 )
 
-// priceModel is a project in which a change of the lowest pipeline reaches two others through views, and two through a topic.
+// priceModel is a project in which a change of the lowest pipeline reaches two others through views, and three through topics.
 type priceModel struct {
 	least, limit, factor int
 	file                 string // of the lowest view
@@ -21,14 +21,16 @@ type priceModel struct {
 type sale struct{ city, net, minute int }
 
 func (m priceModel) write(t *testing.T, dir string) {
-	writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {sold: {}, out: {}}",
+	writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {sold: {}, out: {}, log: {}}",
 		"schema.sql", fmt.Sprintf(`CREATE TABLE sales (city INT, net INT, at_time TIMESTAMP(3), WATERMARK FOR at_time AS at_time) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json');
 			CREATE TABLE sums (k INT, n INT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'out', 'format' = 'json');
+			CREATE TABLE log (k INT, n INT) WITH ('connector' = 'topic', 'topic' = 'log', 'format' = 'changelog-json');
 			CREATE VIEW counted AS SELECT * FROM sales WHERE net >= %d`, m.least),
 		m.file, "CREATE MATERIALIZED VIEW totals AS SELECT city AS k, SUM(net) AS n FROM counted GROUP BY city",
 		"sink.sql", "INSERT INTO sums SELECT city, SUM(net) FROM counted GROUP BY city",
 		"copy.sql", "CREATE MATERIALIZED VIEW copied AS SELECT * FROM sums",
-		"count.sql", "CREATE MATERIALIZED VIEW cities AS SELECT COUNT(*) AS n FROM copied",
+		"count.sql", "INSERT INTO log SELECT k, n FROM copied WHERE n > 20",
+		"0.sql", "SET 'pipeline.name' = 'logged'; CREATE MATERIALIZED VIEW logged AS SELECT MOD(k, 3) AS k, SUM(n) AS n FROM log GROUP BY MOD(k, 3)",
 		"minutes.sql", `CREATE MATERIALIZED VIEW minutes AS SELECT CAST(MINUTE(window_start) AS INT) AS k, SUM(net) AS n
 			FROM TUMBLE(TABLE counted, DESCRIPTOR(at_time), INTERVAL '1' MINUTE) GROUP BY window_start, window_end`,
 		"large.sql", fmt.Sprintf("CREATE MATERIALIZED VIEW large AS SELECT k, n * %d AS n FROM totals WHERE n > %d", m.factor, m.limit),
@@ -45,12 +47,19 @@ func (m priceModel) results(sales []sale) map[string]map[int]int {
 		}
 	}
 	delete(minutes, sales[len(sales)-1].minute)
+	log, logged := map[int]int{}, map[int]int{}
 	for k, n := range totals {
+		if n > 20 {
+			log[k], logged[k%3] = n, logged[k%3]+n
+		}
 		if n > m.limit {
 			large[k], parity[k%2] = n*m.factor, max(parity[k%2], n*m.factor)
 		}
 	}
-	return map[string]map[int]int{"view totals": totals, "sink sums": totals, "view minutes": minutes, "view large": large, "view parity": parity}
+	return map[string]map[int]int{
+		"view totals": totals, "sink sums": totals, "view minutes": minutes, "view large": large, "view parity": parity,
+		"view copied": totals, "sink log": log, "view logged": logged,
+	}
 }
 
 func (u *user) awaitResults(results map[string]map[int]int) {
@@ -155,12 +164,8 @@ func TestAPreviewListsExactlyTheRowsThatChange(t *testing.T) {
 			}
 		}
 		slices.Sort(want)
-		var unknown []string
-		if !maps.Equal(before["sink sums"], model.results(sales)["sink sums"]) {
-			unknown = []string{"copy not_previewed", "count not_previewed"}
-		}
-		if p := u.preview(dir); !slices.Equal(p.changes(t), want) || !slices.Equal(p.withoutResult(), unknown) {
-			t.Fatalf("round %d, %+v:\ngot  %q\nwant %q and %q\n%+v", round, model, p.changes(t), want, unknown, p.Objects)
+		if p := u.preview(dir); !slices.Equal(p.changes(t), want) || len(p.withoutResult()) > 0 {
+			t.Fatalf("round %d, %+v:\ngot  %q\nwant %q\n%+v", round, model, p.changes(t), want, p.Objects)
 		}
 		u.awaitResults(before)
 		u.contains(u.weir("apply", dir), "applied")
@@ -189,4 +194,26 @@ func TestAPreviewReadsNewSources(t *testing.T) {
 	u.contains(u.weir("diff", dir, "--preview"), `deployed {"n":110}`, `new {"n":120}`, "= pipeline b: unchanged", `new {"n":240}`, "preview: different")
 	write("", " UNION ALL SELECT net FROM numbers")
 	u.contains(u.weir("diff", dir, "--preview"), `new {"n":120}`, `new {"n":240}`, "reads the current rows", "add -o json")
+}
+
+func TestAPreviewNamesTheReadersThatItCannotFeed(t *testing.T) {
+	u, _ := withSales(t)
+	dir := t.TempDir()
+	write := func(column string) {
+		const options = ", PRIMARY KEY (city) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'out', 'format' = 'json');"
+		writeProject(t, dir, "weir-project.yaml", shopManifest+"topics: {out: {}}",
+			"schema.sql", soldTable+"; CREATE TABLE sums (city STRING, n BIGINT"+options+"CREATE TABLE doubles (city STRING, n DOUBLE"+options,
+			"sink.sql", "INSERT INTO sums SELECT city, SUM("+column+") FROM sales WHERE city IS NOT NULL GROUP BY city",
+			"exact.sql", "CREATE MATERIALIZED VIEW exact AS SELECT SUM(n) AS n FROM sums",
+			"retyped.sql", "CREATE MATERIALIZED VIEW retyped AS SELECT MAX(n) AS n FROM doubles",
+			"history.sql", "CREATE MATERIALIZED VIEW history AS SELECT op, n FROM TO_CHANGELOG(input => TABLE sums)")
+	}
+	write("net")
+	u.contains(u.weir("apply", dir), "applied")
+	u.await("SELECT * FROM exact", "n\n110\n")
+	write("gross")
+	p := u.preview(dir)
+	if got := p.withoutResult(); !slices.Equal(got, []string{"history not_previewed", "retyped not_previewed"}) || !slices.Contains(p.changes(t), "view exact +0 137") {
+		t.Fatalf("%+v", p)
+	}
 }

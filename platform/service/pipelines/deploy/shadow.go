@@ -67,6 +67,8 @@ type PreviewStep struct {
 	Plan     *ShadowPlan
 	// Empty contains the keys of the topics that do not exist yet.
 	Empty []string
+	// Topics contains the keys of the topics whose rows it receives from earlier steps; see ReadsRowsOf.
+	Topics []string
 	// Rows, unless it is nil, receives all differing rows, in pages.
 	Rows func([]*weirv1.PreviewRow) error
 }
