@@ -51,3 +51,11 @@ func TestTheListForLanguageModelsIsCurrent(t *testing.T) {
 	}
 	checkGenerated(t, "docs/llms.txt", list.String())
 }
+
+func TestTheTimerExamplesAreConformanceCases(t *testing.T) {
+	for _, file := range []string{"sdk/conformance/cases/event_timer/event_timer.py", "sdk/conformance/cases/event_timer/event_timer.ts"} {
+		if !strings.Contains(read(t, "docs/functions/timers.md"), read(t, file)) {
+			t.Errorf("docs/functions/timers.md does not contain %s", file)
+		}
+	}
+}
