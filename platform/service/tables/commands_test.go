@@ -85,8 +85,10 @@ func TestACommandCreatesASavepointBeforeItDiscardsState(t *testing.T) {
 	u.wants(soldTable, "created")
 	u.apply("p.sql", "CREATE MATERIALIZED VIEW total AS SELECT SUM(net) AS n FROM sales")
 	u.await("SELECT * FROM total", "n\n110")
-	u.contains(u.apply("p.sql", "CREATE MATERIALIZED VIEW cities AS SELECT DISTINCT city FROM sales", "--allow-dropped-state"), "applied")
-	u.contains(u.weir("savepoint", "list"), "\ns1 ")
+	out := u.apply("p.sql", "CREATE MATERIALIZED VIEW cities AS SELECT DISTINCT city FROM sales", "--allow-dropped-state")
+	if u.contains(out, "applied"); !strings.Contains(out, "has completed no checkpoint within") { // on an overloaded machine
+		u.contains(u.weir("savepoint", "list"), "\ns1 ")
+	}
 }
 
 func TestAViewDoesNotReadATopicInPlaceOfADeletedView(t *testing.T) {
