@@ -119,12 +119,12 @@ func (a *app) readFiles(ctx context.Context, p *projectDirectory, build bool) er
 		p.files = append(p.files, projects.File{Path: file, Text: text})
 		modules = append(modules, modulePaths(p.path(file), frontend.Parse(nil, []byte(text)))...)
 	}
-	slices.Sort(modules)
-	if err := modulefile.CheckNames(".", slices.Compact(modules)); err != nil {
+	modules = slices.Compact(slices.Sorted(slices.Values(modules)))
+	if err := modulefile.CheckNames(".", modules); err != nil {
 		return fail(ExitRefused, err, "a module is named after its file, without the directory and the extension")
 	}
 	if build {
-		return a.buildModules(ctx, slices.Compact(modules))
+		return a.buildModules(ctx, modules)
 	}
 	return nil
 }

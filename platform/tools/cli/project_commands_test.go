@@ -2,6 +2,8 @@ package cli
 
 import (
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -41,5 +43,22 @@ func TestAProjectIsNotDeployedByGuessing(t *testing.T) {
 		if _, errs, exit := run(t, "", "", Local{}, "apply", dir); exit == 0 || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit %d: %s", manifest, exit, errs)
 		}
+	}
+}
+
+func TestAProjectDoesNotBuildTheWorkingDirectory(t *testing.T) {
+	dir, working := t.TempDir(), t.TempDir()
+	write(t, dir, "weir-project.yaml", "project: p\nfiles: ['*.sql']")
+	write(t, dir, "m.py", "")
+	for _, name := range []string{"a", "b"} {
+		write(t, dir, name+".sql", "CREATE FUNCTION "+name+" LANGUAGE WASM AS 'm.py#f'")
+	}
+	write(t, working, "go.mod", "module other")
+	write(t, working, "other.go", "package other")
+	t.Chdir(working)
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	if _, errs, _ := run(t, server.URL, "", Local{}, "diff", dir); strings.Contains(errs, "compiling") {
+		t.Error(errs)
 	}
 }
