@@ -156,7 +156,7 @@ func TestAProjectKeepsTheRowsThatBecomePendingAtItsDrop(t *testing.T) {
 	db, dir := postgresForCDC(t), t.TempDir()
 	e := startEditing(t, "events")
 	child := db.Table(t, "id INT PRIMARY KEY REFERENCES "+db.Table(t, "id INT PRIMARY KEY"))
-	os.WriteFile(filepath.Join(dir, "p.sql"), []byte("SET 'execution.checkpointing.interval' = '1 h';"+
+	os.WriteFile(filepath.Join(dir, "p.sql"), []byte("SET 'execution.checkpointing.interval' = '1 h'; SET 'pipeline.sleep' = 'never';"+
 		"CREATE TEMPORARY TABLE source (id INT) WITH ('connector' = 'topic', 'topic' = 'events', 'format' = 'json');"+
 		"CREATE TEMPORARY TABLE child (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH ("+e.databaseOptions("postgres", db.URL(), postgrestest.Admin, postgrestest.Password, child)+");"+
 		"INSERT INTO child SELECT id FROM source"), 0o600)
@@ -166,12 +166,15 @@ func TestAProjectKeepsTheRowsThatBecomePendingAtItsDrop(t *testing.T) {
 		return stdout + stderr
 	}
 	t.Log(apply("p.sql"))
+	if _, stderr, exit := weir(t, e.url, "savepoint", "create", "p"); exit != 0 { // the first checkpoint ignores the interval
+		t.Fatal(stderr)
+	}
 	e.publish("events", 0, `{"id":1}`)
 	eventually(t, "the sink has the row", func() bool {
 		got, err := e.pipelines.GetPipeline(e.ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Name: "p"}))
 		return err == nil && slices.ContainsFunc(got.Msg.GetStatus().GetOperators(), func(o *weirv1.OperatorStatus) bool { return o.GetRecordsIn() > 0 })
 	})
-	if out := apply(""); !strings.Contains(out, "would discard 1 pending row") { // the final checkpoint makes it pending
+	if out := apply(""); !strings.Contains(out, "cannot delete pipeline p, because that would discard 1 pending row") { // the final checkpoint makes it pending
 		t.Fatal(out)
 	}
 	expectFailure(t, e.url, "1 pending row of sink", "pipeline", "delete", "p")
