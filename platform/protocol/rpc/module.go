@@ -191,10 +191,6 @@ func (h *moduleHandler) delete(ctx context.Context, r *weirv1.DeleteModuleReques
 }
 
 func (h *moduleHandler) deleteUnused(ctx context.Context, c *catalog.DeleteModule) error {
-	if h.changeSets == nil {
-		_, err := h.node.Propose(ctx, c)
-		return err
-	}
 	return h.changeSets.Deploy.DeleteUnused(ctx, c.Namespace, catalog.ObjectOf(catalog.ObjectModule, c.Name), c, func() error {
 		if m, ok := h.node.View().Module(c.Namespace, c.Name); ok { // another request can have deleted versions
 			return h.changeSets.CheckModuleUnused(m, c.Digest)

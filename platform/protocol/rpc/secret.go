@@ -97,7 +97,7 @@ func (h *secretHandler) list(_ context.Context, r *weirv1.ListSecretsRequest) (*
 
 func (h *secretHandler) remove(ctx context.Context, r *weirv1.DeleteSecretRequest) (*weirv1.DeleteSecretResponse, error) {
 	c := &catalog.DeleteSecret{At: time.Now().UnixMicro(), Namespace: topics.Namespace(r.GetNamespace()), Name: r.GetName()}
-	if h.changeSets == nil || r.GetCascade() {
+	if r.GetCascade() {
 		_, err := h.node.Propose(ctx, c)
 		return &weirv1.DeleteSecretResponse{}, err
 	}

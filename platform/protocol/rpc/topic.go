@@ -33,9 +33,6 @@ func (h *topicHandler) UpdateTopic(ctx context.Context, r *connect.Request[weirv
 }
 
 func (h *topicHandler) DeleteTopic(ctx context.Context, r *connect.Request[weirv1.DeleteTopicRequest]) (*connect.Response[weirv1.DeleteTopicResponse], error) {
-	if h.changeSets == nil {
-		return unary(ctx, r, h.topics.Delete)
-	}
 	return unary(ctx, r, h.changeSets.DeleteTopic)
 }
 

@@ -126,9 +126,6 @@ func (s *Service) describeDependents(ctx context.Context, compared *comparison) 
 		return nil, err
 	}
 	dependents, err := s.changeSets.PlanDependents(ctx, c)
-	if errors.As(err, new(*pipelines.BusyError)) {
-		return []string{"~ " + err.Error()}, nil
-	}
 	return dependentLines(dependents), err
 }
 
